@@ -31,6 +31,7 @@ type world struct {
 	now     time.Time
 	objects map[string][]byte
 	putErr  error
+	busyFor int // the next puts
 
 	commits     []time.Time
 	dropped     int    // the commits that the log no longer has
@@ -50,6 +51,11 @@ func (w *world) open() *Archive { return &Archive{Store: w, Passphrase: "key", S
 
 func (w *world) Now() time.Time { return w.now }
 
+func (w *world) AfterFunc(_ time.Duration, f func()) func() bool {
+	f()
+	return nil
+}
+
 func (w *world) must(err error) {
 	w.t.Helper()
 	if err != nil {
@@ -58,6 +64,10 @@ func (w *world) must(err error) {
 }
 
 func (w *world) Put(_ context.Context, key string, content *io.SectionReader) (err error) {
+	if w.busyFor > 0 {
+		w.busyFor--
+		return bucket.Refusal("SlowDown")
+	}
 	if w.putErr == nil {
 		w.objects[key], err = io.ReadAll(content)
 	}
@@ -353,4 +363,15 @@ func TestABackupOfSeveralObjectsIsWholeOrAbsent(t *testing.T) {
 		t.Errorf("without room for a trial, a cut backup gives %v", err)
 	}
 	w.wantRejected(end, "damaged")
+}
+
+func TestABusyStoreAndAnInterruptedDeleteLeaveNothingBehind(t *testing.T) {
+	w, a := newWorld(t)
+	const remains = "base/20260101-000000.000_00__0000005"
+	w.objects[remains], w.busyFor = nil, 2
+	w.live(a, 1)
+	w.must(a.Expire(t.Context(), day))
+	if got := w.keys("base"); len(got) != 1 || got[0] == remains {
+		t.Errorf("the archive has %v", got)
+	}
 }

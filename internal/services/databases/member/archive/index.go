@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -68,7 +69,8 @@ func parseIndex(objects []bucket.Object) (x index) {
 		if match[5] == "" {
 			last.isComplete = true
 		} else {
-			last.parts++
+			number, _ := strconv.Atoi(match[5])
+			last.parts = number + 1 // An interrupted delete leaves only the later ones.
 		}
 	}
 	slices.SortStableFunc(x, func(a, b entry) int { return a.at.Compare(b.at) })

@@ -36,18 +36,21 @@ func (a *Archive) seal(e entry) bucket.Seal {
 	return bucket.Seal{Magic: magic, Passphrase: a.Passphrase, Name: e.key()}
 }
 
-// transfer repeats a request that the store has not answered, because one failure would lose all earlier parts.
-func (a *Archive) transfer(ctx context.Context, request func(context.Context) error) (err error) {
-	for range attempts {
+// transfer repeats a request that the store has not answered or was too busy for, because one failure would lose all earlier parts.
+func (a *Archive) transfer(ctx context.Context, request func(context.Context) error) error {
+	defer a.transferred.Add(1)
+	for i := 1; ; i++ {
 		attempt, cancel := context.WithTimeout(ctx, partTimeout)
-		err = request(attempt)
+		err := request(attempt)
 		cancel()
-		if _, isRefused := errors.AsType[bucket.Refusal](err); err == nil || isRefused {
-			break
+		refusal, isRefused := errors.AsType[bucket.Refusal](err)
+		if err == nil || i == attempts || isRefused && !refusal.IsTemporary() {
+			return err
 		}
+		pause, end := context.WithCancel(ctx)
+		a.Clock.AfterFunc(time.Duration(i)*time.Second, end)
+		<-pause.Done()
 	}
-	a.transferred.Add(1)
-	return err
 }
 
 type writerFunc func([]byte) (int, error)

@@ -12,6 +12,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
@@ -38,6 +40,12 @@ type Refusal string
 
 func (r Refusal) Error() string { return "the object store answered " + string(r) }
 
+// IsTemporary reports whether the same request may succeed later. An answer without a code has its HTTP status instead.
+func (r Refusal) IsTemporary() bool {
+	codes := []Refusal{"SlowDown", "ServiceUnavailable", "InternalError", "UnknownError", "RequestTimeout"}
+	return slices.Contains(codes, r) || strings.HasPrefix(string(r), "5")
+}
+
 // Put stores an object.
 func (b Bucket) Put(ctx context.Context, key string, content *io.SectionReader) error {
 	return b.do(ctx, http.MethodPut, objectPath(key), content, nil)
@@ -57,7 +65,9 @@ func (b Bucket) Delete(ctx context.Context, key string) error {
 func (b Bucket) List(ctx context.Context, prefix string) (objects []Object, _ error) {
 	for query := (url.Values{"prefix": {prefix}}); ; {
 		var page struct {
+			XMLName     xml.Name `xml:"ListBucketResult"` // A proxy's page is no empty bucket.
 			IsTruncated bool
+			NextMarker  string
 			Contents    []Object
 		}
 		err := b.do(ctx, http.MethodGet, "?"+query.Encode(), nil, func(body io.Reader) error { return xml.NewDecoder(body).Decode(&page) })
@@ -65,10 +75,16 @@ func (b Bucket) List(ctx context.Context, prefix string) (objects []Object, _ er
 			return nil, err
 		}
 		objects = append(objects, page.Contents...)
-		if !page.IsTruncated || len(page.Contents) == 0 {
+		if !page.IsTruncated {
 			return objects, nil
 		}
-		query.Set("marker", objects[len(objects)-1].Key)
+		if n := len(page.Contents); n > 0 { // RADOS Gateway can also send an empty page.
+			page.NextMarker = page.Contents[n-1].Key
+		}
+		if page.NextMarker <= query.Get("marker") {
+			return nil, errors.New("the object store has sent an incomplete listing")
+		}
+		query.Set("marker", page.NextMarker)
 	}
 }
 
