@@ -101,3 +101,25 @@ func checkPlansThatWouldDropData(ws *workspace) {
 	}
 	ws.writeFile("terraform.tfstate", string(untainted))
 }
+
+func TestTerraformNeverChangesAnEngine(t *testing.T) {
+	t.Parallel()
+	const config = subnetConfig + `
+resource "lotuscloud_database" "all" {
+  for_each    = { billing = %q, catalog = "mongodb" }
+  name        = each.key
+  engine      = each.value
+  subnet      = lotuscloud_subnet.apps.id
+  flavor      = "medium"
+  members     = 1
+  storage_gib = 3
+}
+`
+	w, _, _ := startWithReceiver(t)
+	ws := newWorkspace(t, asTenant(w))
+	ws.write(fmt.Sprintf(config, "mysql"))
+	ws.apply()
+	ws.wantPlan(nil)
+	ws.write(fmt.Sprintf(config, "postgres"))
+	ws.fails("plan", "engine has changed, which would delete the database billing")
+}
