@@ -209,7 +209,8 @@ filesystem() {
     quietly ceph fs new cephfs cephfs-metadata cephfs-data
     await "the file system did not start" has_subvolumes
   fi
-  ceph auth get-or-create-key client.hcp mon 'allow r, allow command "auth get-key" with entity prefix client.hcp-' \
+  local own='with entity prefix client.hcp-'
+  ceph auth get-or-create-key client.hcp mon "allow r, allow command \"auth get-key\" $own, allow command \"auth rm\" $own" \
     mgr 'allow rw' mds 'allow r path=/volumes' osd 'allow rw tag cephfs data=cephfs'
 }
 
