@@ -67,6 +67,7 @@ func survivesAPowerCut(t *testing.T, engine contract.Engine, connect membertest.
 		}
 		return err
 	})
+	g.w.Restart()
 }
 
 func (g *databaseGuest) createSmallest(t *testing.T, engine contract.Engine) membertest.Login {
