@@ -77,7 +77,8 @@ func (st state) hasFailed() bool {
 func (st state) conditions() (all []protocol.Condition) {
 	if st.spec.IsNearlyFull {
 		all = append(all, protocol.Condition{
-			Type: "read_only", Reason: "disk_full", Message: "the data volume is nearly full, so writes are refused; add storage",
+			Type: "read_only", Reason: "disk_full",
+			Message: "the data volume is nearly full, so this member refuses writes as the primary; add storage",
 		})
 	}
 	if st.term != "" && st.hasFailed() && !st.spec.MayInitialize {
