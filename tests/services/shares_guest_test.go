@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 	"github.com/lotuscloud/hcp/internal/dev/testenv"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
@@ -86,6 +87,41 @@ func (g *nfsGuest) awaitWrites(t *testing.T, when string) {
 	t.Logf("the guest wrote %s within %.0f s", when, time.Since(began).Seconds())
 }
 
+// splitPair drops only the heartbeats, so the guest could reach both gateways.
+func (c *shareCloud) splitPair(t *testing.T, guest *nfsGuest) {
+	var machines []*machine
+	for _, m := range c.share(t, "files").Members {
+		machines = append(machines, c.hypervisor.machineAt(m.Address))
+	}
+	onBoth := func(command ...string) (outputs string) {
+		for _, m := range machines {
+			out, err := run(nil, scripts+"machine.sh", append([]string{"exec", m.dir}, command...)...)
+			must(t, err)
+			outputs += out + "\n"
+		}
+		return outputs
+	}
+	servers := func() string { return onBoth("systemctl", "show", "--property=InvocationID", "hcp-ganesha") }
+	before := servers()
+	onBoth("ip", "netns", "exec", "tenant", "nft", `add table inet split; add chain inet split in { type filter hook input priority -300; };
+		add rule inet split in udp dport 7444 drop`)
+	synced := guest.synced.Load()
+	await(t, "the guest has written for some leases", func() bool { return guest.hasEnded.Load() || guest.synced.Load() > synced+100 })
+	guest.awaitWrites(t, "while the gateways cannot reach each other")
+	if after := servers(); after != before {
+		t.Errorf("a gateway has taken over from one that served:\n%s\n%s", before, after)
+	}
+	onBoth("ip", "netns", "exec", "tenant", "nft", "delete table inet split")
+	c.awaitSettled(t)
+}
+
+func (c *shareCloud) awaitSettled(t *testing.T) {
+	await(t, "the pair has settled", func() bool {
+		members := c.share(t, "files").Members
+		return slices.ContainsFunc(members, isActive) && (members[0].Role == "standby" || members[1].Role == "standby")
+	})
+}
+
 // cutOffActive takes the active gateway off the subnet. It still reaches Ceph, and must not disturb its successor.
 func (c *shareCloud) cutOffActive(t *testing.T, guest *nfsGuest) {
 	members := c.share(t, "files").Members
@@ -96,10 +132,7 @@ func (c *shareCloud) cutOffActive(t *testing.T, guest *nfsGuest) {
 		return active.do("exec", "systemctl", "is-active", "hcp-ganesha") != nil
 	})
 	c.ovn.Exec(t, active.chassis.Name, "ip", "link", "set", active.link(1), "up")
-	await(t, "the pair has settled", func() bool {
-		members = c.share(t, "files").Members
-		return slices.ContainsFunc(members, isActive) && (members[0].Role == "standby" || members[1].Role == "standby")
-	})
+	c.awaitSettled(t)
 	guest.awaitWrites(t, "after its return")
 }
 
@@ -111,6 +144,10 @@ func TestAGuestsMountSurvivesTheReplacementOfBothGateways(t *testing.T) {
 	c.change(t, "POST", "/shares", object{"name": "files", "subnet": "db", "size_gib": 1})
 	guest := c.bootGuest(t, c.share(t, "files").IPAddress)
 	guest.awaitWrites(t, "after its boot")
+	c.splitPair(t, guest)
+	c.ceph.Kill(t, cephtest.MDS)()
+	guest.awaitWrites(t, "after a crash of the MDS")
+	c.awaitSettled(t)
 	c.cutOffActive(t, guest)
 	share := c.share(t, "files")
 

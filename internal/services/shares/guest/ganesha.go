@@ -23,7 +23,8 @@ const (
 )
 
 // ganeshaConfig is the same on both members and on their successors, so that file handles and locks stay valid. The node ID
-// makes the MDS end the session of the gateway before, which fences it.
+// makes the MDS end the session of the gateway before, which fences it. The grace period begins before the mount, so it
+// outlasts giveUpAfter by a lease. The connections leave room for the probe beside maxClients.
 const ganeshaConfig = `NFS_CORE_PARAM {
 	Protocols = 4;
 	Bind_addr = 127.0.0.1;
@@ -31,13 +32,14 @@ const ganeshaConfig = `NFS_CORE_PARAM {
 	Enable_NLM = false;
 	Enable_RQUOTA = false;
 	Clustered = true;
+	RPC_Max_Connections = 2048;
 }
 NFS_KRB5 { Active_krb5 = false; }
 NFSv4 {
 	Minor_Versions = 0, 1;
 	RecoveryBackend = rados_ng;
 	Lease_Lifetime = 30;
-	Grace_Period = 45;
+	Grace_Period = 90;
 	Delegations = false;
 	Only_Numeric_Owners = true;
 	Server_Scope = "%[1]s";
@@ -58,18 +60,22 @@ EXPORT {
 	Transports = TCP;
 	SecType = sys;
 	Access_Type = None;
+	Anonymous_Uid = 65534;
+	Anonymous_Gid = 65534;
 	Attr_Expiration_Time = 0;
 	FSAL { Name = CEPH; User_Id = "%[2]s"; Filesystem = "%[6]s"; }
 %[7]s}
 `
 
+// cephConfig turns the write cache off. libcephfs discards that on a full pool or when it is fenced, and Ganesha then still
+// answers a COMMIT with success.
 const cephConfig = `[client]
 mon host = %s
 key = %s
 keyring = /dev/null
 log file =
 admin socket =
-client oc size = 134217728
+client oc = false
 `
 
 // sourceOf returns the address from which the relay connects for a client. Ganesha's rules name only these, so a change of

@@ -15,7 +15,7 @@ import (
 // errExport is the probe's result if the server answers, but not with the share.
 var errExport = errors.New("the export does not work")
 
-// probeCall is an NFS 4.0 request for the share's capacity, which goes to Ceph and leaves no state in the server.
+// probeCall is an NFS 4.0 request for the share's capacity, which goes to Ceph, though to no OSD, and leaves no state in the server.
 func probeCall() []byte {
 	const (
 		program, compound, authSys        = 100003, 1, 1

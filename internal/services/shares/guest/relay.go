@@ -8,12 +8,19 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/lotuscloud/hcp/internal/services/shares/nfs"
 )
 
-// maxClients bounds the memory that a flood of connections takes.
-const maxClients = 1024
+const (
+	// maxClients bounds the memory that a flood of connections takes.
+	maxClients = 1024
+	// pingEvery is the pause between TCP keepalives, and silentAfter is when a client that answers none stops counting.
+	pingEvery, silentAfter = 2 * time.Second, 5 * time.Second
+)
 
 // relay carries the clients from the tenant's namespace to the server, and enforces the rules. It holds a client back
 // until the server works, because a client waits for a slow server, but gives up a file after an error.
@@ -31,6 +38,7 @@ type client struct {
 	address netip.Addr
 	access  nfs.Access
 	cut     func()
+	isHeard func() bool
 }
 
 func newRelay(dial func(context.Context, nfs.Access) (net.Conn, error)) *relay {
@@ -69,10 +77,31 @@ func (r *relay) shut() {
 	}
 }
 
+// hasClients ignores the connections that remain after the member has been cut off from the subnet.
 func (r *relay) hasClients() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.clients) > 0
+	for c := range r.clients {
+		if c.isHeard() {
+			return true
+		}
+	}
+	return false
+}
+
+// isHeard asks the kernel, because the relay sees neither keepalives nor the close by a client that it holds back.
+func isHeard(conn net.Conn) (is bool) {
+	raw, err := conn.(*net.TCPConn).SyscallConn()
+	if err != nil {
+		return false
+	}
+	_ = raw.Control(func(fd uintptr) { // It fails for a closed connection.
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			silence := time.Duration(min(info.Last_ack_recv, info.Last_data_recv)) * time.Millisecond
+			is = info.State == unix.BPF_TCP_ESTABLISHED && silence < silentAfter
+		}
+	})
+	return is
 }
 
 // admit returns nil for a client that may not connect.
@@ -95,7 +124,11 @@ func (r *relay) carry(conn net.Conn) {
 		_ = conn.Close()
 	}
 	defer cut()
-	c := &client{address: conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap(), cut: cut}
+	c := &client{
+		address: conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap(),
+		cut:     cut,
+		isHeard: func() bool { return isHeard(conn) },
+	}
 	opened := r.admit(c)
 	if opened == nil {
 		return

@@ -6,6 +6,7 @@ package guest
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -30,15 +31,21 @@ type role struct {
 	isListening bool // only for Apply
 
 	mu    sync.Mutex
-	wish  wish
+	want  desiredState
 	rules nfs.Rules
 }
 
 // New returns the role, which does nothing until its first document.
 func New(clk clock.Clock, log *slog.Logger) agent.Role {
 	return &role{
-		supervisor: supervisor{clk: clk, log: log, server: ganesha{}, relay: newRelay(ganesha{}.dial)},
-		election:   pair.New(clk, log),
+		supervisor: supervisor{
+			clk:    clk,
+			log:    log,
+			server: ganesha{},
+			relay:  newRelay(ganesha{}.dial),
+			lease:  &lease{clk: clk, log: log, ledger: &radosLedger{}, holder: rand.Text()},
+		},
+		election: pair.New(clk, log),
 	}
 }
 
@@ -61,20 +68,22 @@ func (r *role) Apply(_ context.Context, d protocol.Document) error {
 		r.relay.enforce(c.Rules)
 	}
 	r.mu.Lock()
-	r.wish.group, r.wish.backing, r.rules = d.Group, c.Backing, c.Rules
+	r.want.group, r.want.backing, r.rules = d.Group, c.Backing, c.Rules
 	r.mu.Unlock()
 	if !r.isListening {
 		if err := netns.Do(agent.Namespace, r.listen); err != nil {
 			return err
 		}
 		r.isListening = true
-		go r.supervise()
+		go r.repeat(r.step)
+		go r.repeat(r.keepLease)
 	}
 	return r.election.Configure(d, c.Active)
 }
 
 func (r *role) listen() error {
-	listener, err := net.Listen("tcp4", fmt.Sprint(":", nfs.Port))
+	config := net.ListenConfig{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: pingEvery, Interval: pingEvery, Count: 60}}
+	listener, err := config.Listen(context.Background(), "tcp4", fmt.Sprint(":", nfs.Port))
 	if err != nil {
 		return err
 	}
@@ -90,13 +99,13 @@ func (r *role) listen() error {
 	return nil
 }
 
-func (r *role) supervise() {
+func (r *role) repeat(step func(context.Context, desiredState)) {
 	ticks, _ := r.clk.NewTicker(stepEvery)
 	for range ticks {
 		r.mu.Lock()
-		w := r.wish
+		want := r.want
 		r.mu.Unlock()
-		r.step(context.Background(), w)
+		step(context.Background(), want)
 	}
 }
 
@@ -105,20 +114,39 @@ func (r *role) Observe(context.Context) agent.Observation {
 	seen := r.election.Observe(is != resting && is != unknown)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.wish.isActive && !seen.IsLeader { // The supervisor may be waiting for a probe.
+	if r.want.isActive && !seen.IsLeader { // The supervisor may be waiting for a probe.
 		r.relay.shut()
 	}
-	r.wish.isActive, r.wish.hasLostPeer = seen.IsLeader, len(seen.Unreachable) > 0
-	if isIdle := is == stopped && r.wish.hasLostPeer; seen.IsLeader && is != serving && !isIdle {
+	r.want.isActive, r.want.hasLostPeer = seen.IsLeader, len(seen.Unreachable) > 0
+	seen = qualify(seen, is, r.hasFailed.Load(), r.lease.standing(), r.clk.Mono())
+	seen.Status, _ = json.Marshal(nfs.Status{Rules: r.rules, IsServing: is == serving}) // Its fields always encode.
+	return seen
+}
+
+// qualify corrects the result of the election, which knows neither the server nor the lease.
+func qualify(seen agent.Observation, is phase, hasFailed bool, lease standing, now time.Duration) agent.Observation {
+	isElected, isCutOff := seen.IsLeader, is != unknown && now-lease.answeredAt >= stalledAfter
+	if !lease.isFree { // The address would draw the clients away from the member that serves them.
+		seen.IsLeader, seen.VirtualIPs = false, nil
+	}
+	isIdle := is == stopped && len(seen.Unreachable) > 0
+	if seen.IsLeader && is != serving && !isIdle || isCutOff {
 		seen.IsReady = false
 	}
-	seen.Status, _ = json.Marshal(nfs.Status{Rules: r.rules, IsServing: is == serving}) // Its fields always encode.
-	if is == hanging || is == resting {
-		seen.Conditions = []protocol.Condition{{
-			Type:    "export_down",
-			Reason:  "storage_unavailable",
-			Message: "the gateway cannot use the file storage, and keeps trying; if that lasts, ask the operator to check it",
-		}}
+	down := protocol.Condition{
+		Type:    "export_down",
+		Reason:  "storage_unavailable",
+		Message: "the gateway cannot use the file storage, and keeps trying; if that lasts, ask the operator to check it",
 	}
+	switch {
+	case is == hanging, is == resting, is == starting && hasFailed, isCutOff && isElected:
+	case isCutOff:
+		down.Type = "degraded"
+	case isElected && now-lease.settledAt >= stalledAfter:
+		down.Reason, down.Message = "writes_stalled", "the file storage does not accept writes; ask the operator whether it is full"
+	default:
+		return seen
+	}
+	seen.Conditions = []protocol.Condition{down}
 	return seen
 }

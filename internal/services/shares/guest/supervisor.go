@@ -43,48 +43,71 @@ const (
 	resting
 )
 
-// wish is what the document and the election ask of the server.
-type wish struct {
+// desiredState is what the document and the election ask of the server.
+type desiredState struct {
 	group                 string
 	backing               nfs.Backing
 	isActive, hasLostPeer bool
 }
 
-// supervisor runs the server while the member is active. Only one goroutine calls step.
+// supervisor runs the server while the member is active and has the lease. Only one goroutine calls step.
 type supervisor struct {
 	clk    clock.Clock
 	log    *slog.Logger
 	server server
 	relay  *relay
+	lease  *lease
 	state  atomic.Int32
+	// hasFailed stays set during the next attempts.
+	hasFailed atomic.Bool
 
 	backing nfs.Backing // of the running server
-	// passiveAt is when the member last was not active, and goodAt when the server last started, answered or failed.
-	passiveAt, goodAt time.Duration
+	// heldAt is that of the lease under which the server runs, and goodAt is when the server last started, answered or failed.
+	heldAt, goodAt time.Duration
 }
 
 func (s *supervisor) phase() phase { return phase(s.state.Load()) }
 
-func (s *supervisor) step(ctx context.Context, w wish) {
-	now, is := s.clk.Mono(), s.phase()
-	if !w.isActive {
-		s.passiveAt = now
+// keepLease has a goroutine of its own, so that a slow probe delays no renewal.
+func (s *supervisor) keepLease(ctx context.Context, want desiredState) {
+	hasClients := s.relay.hasClients()
+	s.lease.step(ctx, aimOf(s.phase(), want, hasClients), want, hasClients)
+}
+
+func aimOf(is phase, want desiredState, hasClients bool) aim {
+	switch {
+	case is == unknown, is == resting:
+		return leave
+	case is == stopped && !want.isActive:
+		return watch
+	case is == stopped && want.hasLostPeer && !hasClients:
+		// A member that is cut off from the subnet is active too. No client reaches it, so it fences no idle server either.
+		return watch
 	}
+	return hold
+}
+
+var errNoLease = errors.New("the lease cannot be read")
+
+func (s *supervisor) step(ctx context.Context, want desiredState) {
+	now, is, lease := s.clk.Mono(), s.phase(), s.lease.standing()
+	isOutdated := !want.isActive || want.backing != s.backing || !lease.isHeld || lease.heldAt != s.heldAt
 	switch {
 	case is == resting:
 		if now-s.goodAt >= restFor {
 			s.halt(ctx, stopped)
 		}
-	case is == unknown, is != stopped && (!w.isActive || w.backing != s.backing):
+	case is == unknown, is != stopped && isOutdated:
 		s.halt(ctx, stopped)
-	case is == stopped && !w.isActive:
+	case is == stopped && !want.isActive:
 		s.relay.shut()
+	case now-lease.answeredAt >= giveUpAfter: // The probe needs no OSD.
+		s.fail(ctx, errNoLease)
 	case is == stopped:
-		// A member that is cut off from the subnet is active too. No client reaches it, so it does not fence the one that serves.
-		if now-s.passiveAt >= settleFor && (!w.hasLostPeer || s.relay.hasClients()) {
-			s.backing, s.goodAt = w.backing, now
+		if lease.isHeld && now-lease.heldAt >= settleFor {
+			s.backing, s.heldAt, s.goodAt = want.backing, lease.heldAt, now
 			s.state.Store(int32(starting))
-			if err := s.server.start(ctx, w.group, w.backing); err != nil {
+			if err := s.server.start(ctx, want.group, want.backing); err != nil {
 				s.fail(ctx, err)
 			}
 		}
@@ -101,6 +124,7 @@ func (s *supervisor) check(ctx context.Context) {
 	case err == nil:
 		s.goodAt = now
 		s.state.Store(int32(serving))
+		s.hasFailed.Store(false)
 		s.relay.open()
 	case errors.Is(err, errExport), hasServed && errors.Is(err, syscall.ECONNREFUSED), now-s.goodAt >= giveUpAfter:
 		s.fail(ctx, err)
@@ -112,6 +136,7 @@ func (s *supervisor) check(ctx context.Context) {
 func (s *supervisor) fail(ctx context.Context, cause error) {
 	s.log.Warn("the NFS server does not work; check that this VM reaches Ceph", "error", cause)
 	s.goodAt = s.clk.Mono()
+	s.hasFailed.Store(true)
 	s.halt(ctx, resting)
 }
 

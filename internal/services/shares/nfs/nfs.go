@@ -15,6 +15,8 @@ const (
 	Port = 2049
 	// Export is the one entry in the root that clients see.
 	Export = "share"
+	// LeaseObject is the RADOS object, in a share's namespace, that says which gateway serves.
+	LeaseObject = "hcp_lease"
 )
 
 // Config is the role's part of a document.
