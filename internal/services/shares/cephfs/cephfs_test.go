@@ -1,6 +1,7 @@
 package cephfs_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/shares/cephfs"
 	"github.com/lotuscloud/hcp/internal/services/shares/filestore"
+	"github.com/lotuscloud/hcp/internal/services/shares/nfs"
 )
 
 func config(endpoint, key string, options map[string]string) backend.Config {
@@ -73,6 +75,13 @@ func TestOnCeph(t *testing.T) {
 		t.Errorf("a new volume is not empty: %v", err)
 	}
 
+	if err := cephfs.KillDuringIsEmpty(ctx, s, "one"); err == nil {
+		t.Error("a check that was killed has a result")
+	}
+	if sessions := lab.Exec(t, "ceph", "tell", "mds.a", "session", "ls"); strings.Contains(sessions, `"entity_id": "hcp"`) {
+		t.Errorf("that check has left a session, for which writers would wait:\n%s", sessions)
+	}
+
 	first, err := s.Grant(ctx, "one")
 	must(t, err)
 	if again, err := s.Grant(ctx, "one"); again != first {
@@ -98,6 +107,7 @@ func TestOnCeph(t *testing.T) {
 	}
 	twice(t, func() error { return s.RemoveSnapshot(ctx, "one", "monday") })
 	lab.Exec(t, "rados", "--pool", first.Pool, "--namespace", first.Namespace, "create", "node0_recov")
+	lab.Exec(t, "rados", "--pool", first.Pool, "--namespace", first.Namespace, "create", nfs.LeaseObject)
 	twice(t, func() error { return s.Remove(ctx, "one") })
 	if left := lab.Exec(t, "rados", "--pool", first.Pool, "--namespace", first.Namespace, "ls"); left != "" {
 		t.Errorf("the namespace still has %s", left)
@@ -107,5 +117,48 @@ func TestOnCeph(t *testing.T) {
 	}
 	if err := s.Resize(ctx, "one", 1<<30); !filestore.IsLost(err) {
 		t.Errorf("the resize of a removed volume: %v", err)
+	}
+	checkRemovedByHand(t, lab, s)
+	checkFullPool(t, lab, s)
+}
+
+// checkRemovedByHand leaves Ceph with a subvolume that it lists, but of which it has only a snapshot.
+func checkRemovedByHand(t *testing.T, lab *cephtest.Lab, s filestore.Storage) {
+	ctx := t.Context()
+	must(t, s.Create(ctx, "retained", "prj_a", 1<<30))
+	_, grantErr := s.Grant(ctx, "retained")
+	_, err := s.Snapshot(ctx, "retained", "monday")
+	must(t, errors.Join(grantErr, err))
+	lab.Exec(t, "ceph", "fs", "subvolume", "rm", "cephfs", "retained", "hcp-a", "--retain-snapshots")
+	if _, err := s.Usage(ctx, "retained"); !filestore.IsLost(err) {
+		t.Errorf("the usage of a volume without files: %v", err)
+	}
+	must(t, s.RemoveSnapshot(ctx, "retained", "monday"))
+	must(t, s.Revoke(ctx, "retained"))
+	expectNoKey(t, lab, "retained")
+}
+
+// checkFullPool deletes to make room.
+func checkFullPool(t *testing.T, lab *cephtest.Lab, s filestore.Storage) {
+	ctx := t.Context()
+	b, grantErr := s.Grant(ctx, "two")
+	_, err := s.Snapshot(ctx, "two", "monday")
+	must(t, errors.Join(grantErr, err))
+	lab.Exec(t, "rados", "--pool", b.Pool, "--namespace", b.Namespace, "create", nfs.LeaseObject)
+	lab.SetQuota(t, b.Pool, 1)
+	for tries := 0; !strings.Contains(lab.Exec(t, "ceph", "osd", "dump"), "full_quota"); tries++ {
+		if tries == 200 {
+			t.Fatal("Ceph has not marked the pool as full")
+		}
+	}
+	must(t, s.RemoveSnapshot(ctx, "two", "monday"))
+	must(t, s.Remove(ctx, "two"))
+	expectNoKey(t, lab, "two")
+}
+
+func expectNoKey(t *testing.T, lab *cephtest.Lab, volume string) {
+	t.Helper()
+	if strings.Contains(lab.Exec(t, "ceph", "auth", "ls"), "client.hcp-"+volume) {
+		t.Errorf("the key of %s is left", volume)
 	}
 }

@@ -81,7 +81,7 @@ func (s storage) subvolume(ctx context.Context, into any, verb string, args ...s
 }
 
 // ENOENT alone is no proof, because a file system or a pool that is missing causes it too.
-var noSubvolume = regexp.MustCompile(`ENOENT: subvolume (group )?'[^']*' does not exist`)
+var noSubvolume = regexp.MustCompile(`ENOENT: subvolume (group )?'[^']*' (does not exist|is removed and has only snapshots retained)`)
 
 // run passes the key in the environment, which other users cannot read.
 func (s storage) run(ctx context.Context, into any, program string, args ...string) error {

@@ -13,6 +13,7 @@ import (
 const recoveryObject = "node0_recov"
 
 type info struct {
+	State     string `json:"state"`
 	Path      string `json:"path"`
 	Pool      string `json:"data_pool"`
 	Namespace string `json:"pool_namespace"`
@@ -22,6 +23,9 @@ type info struct {
 
 func (s storage) info(ctx context.Context, volume string) (i info, err error) {
 	err = s.subvolume(ctx, &i, "info", volume)
+	if err == nil && i.State == "snapshot-retained" { // Someone has removed it with --retain-snapshots.
+		return i, filestore.Lost()
+	}
 	return i, err
 }
 
@@ -62,9 +66,12 @@ func (s storage) Remove(ctx context.Context, volume string) error {
 	if err := s.Revoke(ctx, volume); err != nil {
 		return err
 	}
-	err = s.run(ctx, nil, "rados", "--pool", i.Pool, "--namespace", i.Namespace, "rm", recoveryObject)
-	if err := unless(err, "No such file"); err != nil {
-		return err
+	for _, object := range []string{recoveryObject, nfs.LeaseObject} {
+		// On a full pool, the removal would otherwise wait for the space that only this delete can free.
+		err := s.run(ctx, nil, "rados", "--pool", i.Pool, "--namespace", i.Namespace, "rm", "--force-full", object)
+		if err := unless(err, "No such file"); err != nil {
+			return err
+		}
 	}
 	return unless(s.subvolume(ctx, nil, "rm", volume))
 }
@@ -77,7 +84,12 @@ func (s storage) Grant(ctx context.Context, volume string) (nfs.Backing, error) 
 	if err != nil {
 		return b, err
 	}
-	if err := s.subvolume(ctx, nil, "authorize", volume, b.User); err != nil {
+	if i.Namespace == "" { // The key would open the objects of all shares. A manager that fails during the create leaves it so.
+		return b, hcp.Errorf(hcp.CodeConflict, "volume_incomplete", "the file storage has not finished creating the share").
+			WithHint("delete the share with --force, and create it again")
+	}
+	// Ceph forgets that it has created a user if it fails while it rewrites its record, as on a full pool.
+	if err := s.subvolume(ctx, nil, "authorize", volume, b.User, "--allow_existing_id"); err != nil {
 		return b, err
 	}
 	var user struct{ Key string }
@@ -85,14 +97,21 @@ func (s storage) Grant(ctx context.Context, volume string) (nfs.Backing, error) 
 		return b, err
 	}
 	b.Key = user.Key
-	return b, b.Check() // Without a namespace, the key would open the objects of all shares.
+	return b, b.Check()
 }
 
+// Revoke deletes the key itself if deauthorize has left it, which that does on a full pool and for a lost subvolume.
 func (s storage) Revoke(ctx context.Context, volume string) error {
-	if err := unless(s.subvolume(ctx, nil, "deauthorize", volume, userOf(volume)), "doesn't exist"); err != nil {
+	user := userOf(volume)
+	_ = s.subvolume(ctx, nil, "deauthorize", volume, user) // Only the key's absence counts.
+	err := s.ceph(ctx, nil, "auth", "get-key", "client."+user)
+	if err == nil {
+		err = s.ceph(ctx, nil, "auth", "rm", "client."+user)
+	}
+	if err := unless(err, "ENOENT"); err != nil {
 		return err
 	}
-	return unless(s.subvolume(ctx, nil, "evict", volume, userOf(volume)))
+	return unless(s.subvolume(ctx, nil, "evict", volume, user))
 }
 
 func (s storage) names(ctx context.Context, verb string, args ...string) (names []string, err error) {
@@ -121,54 +140,8 @@ func (s storage) Usage(ctx context.Context, volume string) (filestore.Usage, err
 	return filestore.Usage{Bytes: i.Bytes, LimitBytes: int64(limit)}, err
 }
 
-// readRoot uses the bindings that come with the ceph command. That command reports only a sum of sizes, which lags.
-const readRoot = `
-import cephfs, json, os, sys
-fs = cephfs.LibCephFS(auth_id=sys.argv[3])
-fs.conf_set("client_permissions", "false")
-parent, name = os.path.split(sys.argv[2].encode())
-fs.mount(mount_root=parent, filesystem_name=sys.argv[1].encode())
-root = fs.opendir(name)
-entries = [fs.readdir(root) for _ in (".", "..", "another")]
-is_empty = entries[-1] is None and fs.getxattr(name, "ceph.dir.entries") == b"0"  # readdir also returns None after an error.
-print(json.dumps({"empty": is_empty, "parent": fs.stat("/").st_ino}))
-fs.closedir(root)
-fs.shutdown()
-`
-
-type root struct {
-	IsEmpty bool `json:"empty"`
-	// Parent is the inode of the directory in which Ceph takes the subvolume's snapshots.
-	Parent uint64 `json:"parent"`
-}
-
-// root lets its program finish after the caller has given up. The MDS would hold up the share's writers for a minute to
-// wait for a client that was killed.
-func (s storage) root(ctx context.Context, volume string) (root, error) {
-	i, err := s.info(ctx, volume)
-	if err != nil {
-		return root{}, err
-	}
-	var r root
-	ended := make(chan error, 1)
-	go func() {
-		ended <- s.run(context.WithoutCancel(ctx), &r, "/usr/bin/python3", "-I", "-c", readRoot, s.fileSystem, i.Path, s.user)
-	}()
-	select {
-	case err := <-ended:
-		return r, err
-	case <-ctx.Done():
-		return root{}, unavailable(ctx.Err())
-	}
-}
-
-func (s storage) IsEmpty(ctx context.Context, volume string) (bool, error) {
-	r, err := s.root(ctx, volume)
-	return r.IsEmpty, err
-}
-
 func (s storage) Snapshot(ctx context.Context, volume, name string) (string, error) {
-	r, err := s.root(ctx, volume)
+	inode, err := s.snapshotRoot(ctx, volume)
 	if err != nil {
 		return "", err
 	}
@@ -179,7 +152,7 @@ func (s storage) Snapshot(ctx context.Context, volume, name string) (string, err
 	case err != nil && !says(err, "EEXIST"):
 		return "", err
 	}
-	return fmt.Sprintf(".snap/_%s_%d", name, r.Parent), nil
+	return fmt.Sprintf(".snap/_%s_%d", name, inode), nil
 }
 
 func (s storage) Snapshots(ctx context.Context, volume string) ([]string, error) {
@@ -187,5 +160,9 @@ func (s storage) Snapshots(ctx context.Context, volume string) ([]string, error)
 }
 
 func (s storage) RemoveSnapshot(ctx context.Context, volume, name string) error {
-	return unless(s.subvolume(ctx, nil, "snapshot rm", volume, name), "ENOENT: snapshot '")
+	err := s.subvolume(ctx, nil, "snapshot rm", volume, name)
+	if says(err, "failed to remove snapshot metadata") { // The pool is full. --force alone would also hide a missing file system.
+		err = s.subvolume(ctx, nil, "snapshot rm", volume, name, "--force")
+	}
+	return unless(err, "ENOENT: snapshot '")
 }
