@@ -1,6 +1,7 @@
 package services_test
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -160,9 +161,74 @@ func TestOrphanedSharesAndSnapshotsAreAdopted(t *testing.T) {
 	w.expectHas(own, false)
 }
 
+func TestLostFilesAreReportedAndNeedForce(t *testing.T) {
+	t.Parallel()
+	w := newShareWorld(t)
+	w.run("", "share create orders", body{"subnet": "db", "size_gib": 1})
+	w.run("", "share-snapshot create monday", body{"share": "orders"})
+	id, snapshot := w.owner().ID, w.row(shares.KindSnapshot, "monday").ID
+	survey := func() {
+		w.must(shares.Synced().Survey(t.Context(), w.files.Providers, backend.Provider{ID: "prov_files"}))
+	}
+	observe := func(kindName, name string) []hcp.Condition {
+		k, _ := shareKinds().Named(kindName)
+		found, _, err := k.Observe(t.Context(), w.row(kindName, name), kind.Sight{Store: w.Store, Now: clock.Real().Now()})
+		w.must(err)
+		return slices.DeleteFunc(found.Conditions, func(c hcp.Condition) bool { return c.Type != "files_lost" })
+	}
+	expect := func(what string, ofShare, ofSnapshot int) {
+		t.Helper()
+		survey()
+		if a, b := observe(shares.KindShare, "orders"), observe(shares.KindSnapshot, "monday"); len(a) != ofShare || len(b) != ofSnapshot {
+			t.Fatalf("%s: the share has %v, and the snapshot %v", what, a, b)
+		}
+	}
+	expect("at first", 0, 0)
+	w.must(w.storage.RemoveSnapshot(t.Context(), id, snapshot))
+	expect("without the snapshot", 0, 1)
+	w.must(w.storage.Remove(t.Context(), id))
+	expect("without the volume", 1, 1)
+	w.expectOnlyForcedDelete(w.files.Guard, "share_lost")
+	w.must(w.storage.Create(t.Context(), id, w.Project.ID, 1<<30))
+	expect("once the operator has recovered it", 0, 1)
+}
+
+// slowOwners answers only two calls of Owner in each survey.
+type slowOwners struct {
+	filestore.Storage
+	calls *int
+}
+
+func (s slowOwners) Owner(ctx context.Context, volume string) (hcp.ProjectID, error) {
+	*s.calls++
+	if *s.calls > 2 {
+		return "", context.DeadlineExceeded
+	}
+	return s.Storage.Owner(ctx, volume)
+}
+
+func TestOrphanedSharesAreReportedIfTheSurveyRunsOutOfTime(t *testing.T) {
+	t.Parallel()
+	w, calls, provider := newShareWorld(t), 0, backend.Provider{ID: "prov_files"}
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		w.must(w.storage.Create(t.Context(), name, "prj_other", 1<<30))
+	}
+	open := func(backend.Config) (backend.Backend, error) { return slowOwners{w.storage, &calls}, nil }
+	slow := &backend.Registry{Store: w.Store, Clock: clock.Real(), Drivers: map[string]backend.Driver{"sim": {Open: open}}}
+	for _, wantUnknown := range []int{3, 1, 0, 0} {
+		calls = 0
+		w.must(shares.Synced().Survey(t.Context(), slow, provider))
+		found, err := shares.Orphans(t.Context(), w.Store, provider)
+		unknown := slices.DeleteFunc(slices.Clone(found), func(o shares.Orphan) bool { return o.Project != "" })
+		if len(found) != 5 || len(unknown) != wantUnknown {
+			t.Fatalf("want 5 orphans, %d of them without a project, in %v: %v", wantUnknown, found, err)
+		}
+	}
+}
+
 func TestShareJobsRollBack(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it takes minutes")
+		t.Skip("make test-long PART=share-proof runs it")
 	}
 	for name, updates := range map[string][]body{
 		shares.KindShare:    {{"flavor": "medium", "size_gib": 200, "access_rules": []body{{"cidr": "10.0.1.5/32"}}}},

@@ -26,7 +26,8 @@ type shareCloud struct {
 
 func startShareCloud(t *testing.T) *shareCloud {
 	ceph := cephtest.Start(t)
-	c := &shareCloud{cloud: startCloud(t, "shares"), ceph: ceph}
+	env := map[string]string{"HCP_PROVIDER__DRIFT_INTERVAL": "20s"} // The survey of the subvolumes has that interval too.
+	c := &shareCloud{cloud: startCloudWith(t, "shares", env), ceph: ceph}
 	c.operate(t, "DELETE", "/providers/sim-file-storage", nil)
 	c.operate(t, "POST", "/providers",
 		object{"name": "ceph", "driver": "cephfs", "endpoint": ceph.Monitor, "credentials": object{"key": ceph.FileSystem(t)}})
@@ -185,6 +186,8 @@ func TestSharesServeTheirClients(t *testing.T) {
 	c.change(t, "DELETE", "/share-snapshots/monday", nil)
 	c.change(t, "DELETE", "/shares/files?force=true", nil)
 	other.expect("unharmed", "yes")
+	c.checkFullPool(t, other)
+	c.checkAdoption(t)
 	if users := c.ceph.Exec(t, "ceph", "auth", "ls"); strings.Count(users, "client.hcp-share") != 1 {
 		t.Errorf("want the key of one share in:\n%s", users)
 	}
@@ -205,8 +208,8 @@ func (c *shareCloud) checkRules(t *testing.T, first, second nfsClient) {
 	listing, err := run(first.machine, "nfs-ls", first.url(""))
 	must(t, err)
 	for line := range strings.Lines(listing) {
-		if f := strings.Fields(line); (f[2] == "0") == (f[len(f)-1] == "squashed") { // mode, links, owner, group, size, name
-			t.Errorf("only the file squashed must not belong to root:\n%s", listing)
+		if f := strings.Fields(line); (f[2] == "65534") != (f[len(f)-1] == "squashed") { // mode, links, owner, group, size, name
+			t.Errorf("only the file squashed must belong to nobody:\n%s", listing)
 		}
 	}
 	setRules(object{"cidr": "10.0.1.0/24"})
@@ -216,13 +219,7 @@ func (c *shareCloud) checkRules(t *testing.T, first, second nfsClient) {
 func (c *shareCloud) checkLimit(t *testing.T, full, other nfsClient) {
 	chunk := strings.Repeat("x", 2048) // libnfs 4.0 cannot encode a much larger write.
 	full.mustWrite("before", chunk)
-	var share struct{ ID string }
-	must(t, c.P.Get("/shares/files").Into(&share))
-	const grow = `import cephfs, sys
-fs = cephfs.LibCephFS(conffile=""); fs.mount()
-fd = fs.open(sys.argv[1] + "/large", "w", 0o644); fs.write(fd, b"x", (2 << 30) - 8192); fs.close(fd); fs.shutdown()`
-	group := strings.Split(c.ceph.Exec(t, "ceph", "fs", "subvolumegroup", "ls", "cephfs"), `"`)[3]
-	c.ceph.Exec(t, "/usr/bin/python3", "-c", grow, c.ceph.Exec(t, "ceph", "fs", "subvolume", "getpath", "cephfs", share.ID, group))
+	c.writeInCeph(t, c.shareID(t, "files"), "large", 2<<30-8192)
 	await(t, "the usage shows", func() bool {
 		var u shares.Usage
 		return c.P.Get("/shares/files/usage").Into(&u) == nil && u.UsedBytes > 1<<30

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
-	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
@@ -44,16 +43,17 @@ func (v Service) Guard(ctx context.Context, r resource.Request, current, next re
 }
 
 func (v Service) guardDelete(ctx context.Context, s *Share, isForced bool) error {
-	if end, has := clock.EndOf(ctx, v.Providers.Clock); has { // A file storage that hangs must leave the time to accept a forced delete.
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, end.Sub(v.Providers.Clock.Now())*2/3)
-		defer cancel()
-	}
+	ctx, cancel := withShareOfTime(ctx, v.Providers.Clock) // A file storage that hangs must leave the time to accept a forced delete.
+	defer cancel()
 	storage, err := filestore.Use(ctx, v.Providers)
 	if err == nil {
 		err = checkRemovable(ctx, v.Providers.Store, storage, s, isForced)
 	}
 	switch {
+	case filestore.IsLost(err) && (isForced || s.ObservedGeneration == 0 || s.State == hcp.ResourceDeleting):
+		return nil
+	case filestore.IsLost(err): // The provider may only name the wrong file system, while the gateways still serve the files.
+		return hcp.AsError(err).WithHint("ask the operator whether they can be recovered, or " + forceIt)
 	case err == nil, hcp.IsCode(err, hcp.CodeConflict):
 		return err
 	case isForced: // The job waits for the file storage, and checks again.
@@ -74,10 +74,7 @@ func checkRemovable(ctx context.Context, store persistence.Store, storage filest
 	if err == nil && !isForced {
 		isEmpty, err = storage.IsEmpty(ctx, volumeName(s))
 	}
-	switch {
-	case filestore.IsLost(err):
-		return nil
-	case err == nil && !isEmpty:
+	if err == nil && !isEmpty {
 		return hcp.Errorf(hcp.CodeConflict, reasonNotEmpty, "the share holds files").WithHint("delete them first, or " + forceIt)
 	}
 	return err
@@ -90,7 +87,10 @@ func checkInJob(ctx context.Context, s *Share) (filestore.Storage, error) {
 	if err := cmp.Or(loadErr, err); err != nil {
 		return nil, err
 	}
-	return storage, checkRemovable(ctx, s.Job.Store, storage, s, st.Resource.Forced)
+	if err := checkRemovable(ctx, s.Job.Store, storage, s, st.Resource.Forced); !filestore.IsLost(err) {
+		return storage, err
+	}
+	return storage, nil // An earlier attempt may have removed it.
 }
 
 // closeIfEmpty shuts the clients out before it looks, so that the gateways stay if a file has arrived since the request.

@@ -1,6 +1,7 @@
 package shares
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -18,37 +19,40 @@ const reasonNoOrphan = "not_an_orphan"
 // recordOrphans has what the leader last found at the provider whose ID it has.
 const recordOrphans persistence.RecordKind = "orphan_shares"
 
-// Orphan is a volume that the store has no share for. HCP never removes one.
+// Orphan is a volume that the store has no share for. HCP never removes one. Its project is empty while it is unknown.
 type Orphan struct {
 	ID      string        `json:"id"`
 	Project hcp.ProjectID `json:"project"`
 }
 
-// Synced has no sources, because nothing that drifts can be derived from the store.
-func Synced() netsync.Model { return netsync.Model{Service: filestore.Service, Survey: survey} }
+// recordOrphanVolumes also records those whose owner it could not find out. They come first in the next survey.
+func recordOrphanVolumes(ctx context.Context, providers *backend.Registry, p backend.Provider, s filestore.Storage, names []string) error {
+	isKnown, knownErr := knownVolumes(ctx, providers.Store)
+	before, err := Orphans(ctx, providers.Store, p)
+	if err := cmp.Or(knownErr, err); err != nil {
+		return err
+	}
+	owners := map[string]hcp.ProjectID{}
+	for _, o := range before {
+		owners[o.ID] = o.Project
+	}
+	names = shuffled(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isKnown[name] }))
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(len(owners[a]), len(owners[b])) })
 
-func survey(ctx context.Context, providers *backend.Registry, provider backend.Provider) error {
-	storage, err := filestore.Use(ctx, providers)
-	if err != nil {
-		return err
-	}
-	names, err := storage.Volumes(ctx)
-	if err != nil {
-		return err
-	}
-	isKnown, err := knownVolumes(ctx, providers.Store)
-	if err != nil {
-		return err
-	}
+	limited, cancel := withShareOfTime(ctx, providers.Clock)
+	defer cancel()
 	var found []Orphan
-	for _, name := range slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return isKnown[name] }) {
-		if owner, err := storage.Owner(ctx, name); err == nil {
+	for _, name := range names {
+		owner, err := s.Owner(limited, name)
+		if err != nil {
+			owner = owners[name]
+		}
+		if !filestore.IsLost(err) { // Its delete may have ended since the list.
 			found = append(found, Orphan{name, owner})
-		} else if !filestore.IsLost(err) { // Its delete may have ended since the list.
-			return err
 		}
 	}
-	return netsync.UpdateRecord(ctx, providers.Store, recordOrphans, provider.ID, func([]Orphan) []Orphan { return found })
+	slices.SortFunc(found, func(a, b Orphan) int { return cmp.Compare(a.ID, b.ID) })
+	return netsync.UpdateRecord(ctx, providers.Store, recordOrphans, p.ID, func([]Orphan) []Orphan { return found })
 }
 
 func knownVolumes(ctx context.Context, store persistence.Store) (map[string]bool, error) {

@@ -166,10 +166,13 @@ func awaitServing(ctx context.Context, s *Share) error {
 
 func observeShare(ctx context.Context, s *Share, see kind.Sight) (kind.Finding, error) {
 	view, found, err := pair().Observe(ctx, s, see)
-	if s.Status.Members = view.Described; view.Address != "" {
+	s.Status.Members = view.Described
+	if view.Address != "" {
 		s.Status.IPAddress, s.Status.MountPath = view.Address, view.Address+":/"+nfs.Export
 	}
-	return found, err
+	loss, lossErr := lossOf(ctx, see.Store, s.ID, "the file storage does not have the share's files; ask the operator to recover them")
+	found.Conditions = append(loss, found.Conditions...)
+	return found, cmp.Or(err, lossErr)
 }
 
 // simulate stands for the guests in hcpd --dev, which nobody can mount.

@@ -47,6 +47,8 @@ func snapshotKind() kind.Kind {
 		HasData: snapshotExists,
 		Create:  []kind.Step[SnapshotSpec, SnapshotStatus]{{Name: "take", Do: takeSnapshot, Undo: removeSnapshot, UndoDeletes: true}},
 		Delete:  []kind.Step[SnapshotSpec, SnapshotStatus]{{Name: "remove", Do: removeSnapshot}},
+
+		Observe: observeSnapshot, ObserveEvery: observeSnapshotEvery,
 	})
 }
 

@@ -62,7 +62,7 @@ const reasonLost = "share_lost"
 // Lost is the error for a volume that the provider does not have.
 func Lost() error {
 	return hcp.Errorf(hcp.CodeConflict, reasonLost, "the file storage does not have the share's files").
-		WithHint("ask the operator whether they can be recovered, or delete the share")
+		WithHint("ask the operator whether they can be recovered, or delete the share with --force")
 }
 
 // IsLost reports whether an error is Lost.

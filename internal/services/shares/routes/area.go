@@ -2,6 +2,7 @@
 package routes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -33,7 +34,7 @@ func orphanTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) 
 	}
 	var named []string
 	for _, o := range orphans[:min(len(orphans), mostNamed)] {
-		named = append(named, fmt.Sprintf("%s of project %s", o.ID, o.Project))
+		named = append(named, fmt.Sprintf("%s of project %s", o.ID, cmp.Or(o.Project, "unknown")))
 	}
 	return []v1.Attention{{
 		Severity: v1.HealthWarning, Reason: "shares_orphaned", Subject: provider.Name, Count: len(orphans),
