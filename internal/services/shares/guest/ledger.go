@@ -14,11 +14,12 @@ import (
 )
 
 // keepLedger reads the backing, and then answers each line with the claim. The share's key may not use RADOS locks.
+// The timeout of a write to a full pool and renewIdleEvery add up to less than stalledAfter.
 const keepLedger = `
 import json, rados, sys
 name, backing = sys.argv[1], json.loads(input())
 cluster = rados.Rados(rados_id=backing["user"], conf={"mon_host": backing["monitors"], "key": backing["key"],
-    "keyring": "/dev/null", "log_file": "", "admin_socket": "", "rados_osd_op_timeout": "10"})
+    "keyring": "/dev/null", "log_file": "", "admin_socket": "", "rados_osd_op_timeout": "8"})
 cluster.connect()
 pool = cluster.open_ioctx(backing["pool"])
 pool.set_namespace(backing["namespace"])

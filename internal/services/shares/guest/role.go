@@ -126,10 +126,11 @@ func (r *role) Observe(context.Context) agent.Observation {
 // qualify corrects the result of the election, which knows neither the server nor the lease.
 func qualify(seen agent.Observation, is phase, hasFailed bool, lease standing, now time.Duration) agent.Observation {
 	isElected, isCutOff := seen.IsLeader, is != unknown && now-lease.answeredAt >= stalledAfter
-	if !lease.isFree { // The address would draw the clients away from the member that serves them.
+	hasLostPeer := len(seen.Unreachable) > 0
+	if !lease.isFree || isCutOff && hasLostPeer { // The address would draw the clients away from a member that may serve them.
 		seen.IsLeader, seen.VirtualIPs = false, nil
 	}
-	isIdle := is == stopped && len(seen.Unreachable) > 0
+	isIdle := is == stopped && hasLostPeer
 	if seen.IsLeader && is != serving && !isIdle || isCutOff {
 		seen.IsReady = false
 	}

@@ -81,6 +81,9 @@ func (g *gateway) setClient(isHeard bool) {
 func (g *gateway) observe() agent.Observation {
 	var seen agent.Observation
 	seen.IsReady, seen.IsLeader = true, g.want.isActive
+	if g.want.hasLostPeer {
+		seen.Unreachable = []string{"peer"}
+	}
 	return qualify(seen, g.phase(), g.hasFailed.Load(), g.lease.standing(), g.stage.now)
 }
 
@@ -138,6 +141,9 @@ func TestGatewaysThatCannotReachEachOtherDoNotTakeTurns(t *testing.T) {
 	first.answer = nil
 	first.ledgerErr, second.ledgerErr = context.DeadlineExceeded, context.DeadlineExceeded
 	s.expect("while an OSD is down", giveUpAfter/2, serving, stopped)
+	if first.observe().IsLeader {
+		t.Error("a gateway keeps the address although the other may have taken the lease")
+	}
 	first.ledgerErr, second.ledgerErr = nil, nil
 	s.expect("after that", time.Minute, serving, stopped)
 	if s.starts != 1 || !first.observe().IsLeader || second.observe().IsLeader {
