@@ -2,6 +2,7 @@ package cephfs
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"os/exec"
 	"path"
@@ -9,27 +10,13 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// These programs use the bindings that come with the ceph command. They ignore the signals with which a service manager
-// or a terminal stops hcpd, so that they end their session.
-const (
-	mount = `
-import atexit, cephfs, json, signal, sys
-for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
-    signal.signal(number, signal.SIG_IGN)
-fs = cephfs.LibCephFS(auth_id=sys.argv[3])
-atexit.register(fs.shutdown)
-fs.conf_set("client_permissions", "false")
-fs.mount(mount_root=sys.argv[2].encode(), filesystem_name=sys.argv[1].encode())
-`
-	// The ceph command reports only a sum of sizes, which lags. readdir also returns None after an error.
-	printIsEmpty = `
-root = fs.opendir(b"/")
-entries = [fs.readdir(root) for _ in (".", "..", "another")]
-fs.closedir(root)
-print(json.dumps(entries[-1] is None and fs.getxattr(b"/", "ceph.dir.entries") == b"0"))
-`
-	printInode = `print(fs.stat(b"/").st_ino)`
-)
+// mount uses the bindings that come with the ceph command.
+//
+//go:embed mount.py
+var mount string
+
+// The calls that can follow it.
+const printIsEmpty, printInode = "print_is_empty()\n", "print_inode()\n"
 
 // inMount runs a program with a directory as its root. It lets the program finish after the caller has given up, because
 // the MDS holds up the writers of that directory for a minute to wait for a client that was killed. killed cleans up after that.

@@ -5,6 +5,7 @@ package guest
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"os/exec"
@@ -13,36 +14,10 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/shares/nfs"
 )
 
-// keepLedger reads the backing, and then answers each line with the claim. The share's key may not use RADOS locks.
-// The timeout of a write to a full pool and renewIdleEvery add up to less than stalledAfter.
-const keepLedger = `
-import json, rados, sys
-name, backing = sys.argv[1], json.loads(input())
-cluster = rados.Rados(rados_id=backing["user"], conf={"mon_host": backing["monitors"], "key": backing["key"],
-    "keyring": "/dev/null", "log_file": "", "admin_socket": "", "rados_osd_op_timeout": "8"})
-cluster.connect()
-pool = cluster.open_ioctx(backing["pool"])
-pool.set_namespace(backing["namespace"])
-for line in sys.stdin:
-    if claim := json.loads(line):
-        with rados.WriteOpCtx() as op:
-            if claim["version"]:
-                op.assert_version(claim["version"])
-            else:
-                op.new(rados.LIBRADOS_CREATE_EXCLUSIVE)
-            op.write_full(line.encode())
-            try:
-                pool.operate_write_op(op, name)
-            except rados.Error:  # The other member was first, or the pool is full. The read shows it.
-                pass
-    try:
-        claim = json.loads(pool.read(name) or "{}") | {"version": pool.get_last_version()}
-    except rados.ObjectNotFound:
-        claim = {}
-    print(json.dumps(claim), flush=True)
-`
+//go:embed ledger.py
+var keepLedger string
 
-// swapTimeout leaves time for a write and a read that both time out in keepLedger.
+// swapTimeout leaves time for a write and a read that both time out in ledger.py.
 const swapTimeout = 25 * time.Second
 
 // radosLedger uses Ceph's Python bindings, because the agent has no C libraries. One process serves many calls, so that
