@@ -44,6 +44,14 @@ fetch_mysql() {
   done < <(conda_packages)
 }
 
+# patch_vitess makes a failover also stop a replica that is trying to reconnect. If that reached the former primary again, it would
+# acknowledge commits that the promotion then drops.
+patch_vitess() {
+  local file=go/vt/vttablet/tabletmanager/rpc_replication.go
+  [ "$(grep -cF '!rs.IOHealthy()' "$file")" = 1 ] || die "$file of $vitess has changed" "review patch_vitess in $self"
+  sed -i 's/!rs.IOHealthy()/rs.IOState == replication.ReplicationStateStopped/' "$file"
+}
+
 # compile_vitess DIR builds in a copy of the module, because Go installs no module that has replace directives.
 compile_vitess() {
   local module
@@ -54,6 +62,7 @@ compile_vitess() {
   grep -qF "\"Sum\": \"$vitess_sum\"" <<<"$module" || die "$vitess does not have the checksum in $self"
   cp --recursive --no-preserve=mode "$(go env GOMODCACHE)/$vitess" vitess
   cd vitess
+  patch_vitess
   say "compiling $vitess, which takes some minutes"
   go_build -buildvcs=false -ldflags='-s -w' -o "$1/" ./go/cmd/{vttablet,vtgate,vtorc,vtctldclient}
 }
