@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"os"
@@ -21,6 +22,9 @@ const newDir, copyDir = member.HomeDir + "/new", member.HomeDir + "/copy"
 
 // MySQL's errors for a row that a replica lacks, and for one that it should not have.
 const missingRow, duplicateRow = 1032, 1062
+
+// logUnavailable is its error for a primary that cannot send the log.
+const logUnavailable = 13114
 
 // mayInitialize is false once another member has had data.
 func (v view) mayInitialize() bool {
@@ -111,17 +115,24 @@ func (e *engine) askPrimary(ctx context.Context, v view) (h history, _ error) {
 	return h, errors.Join(errs[:]...)
 }
 
-// whyRecopy is empty if a member can follow the primary. Its transactions must have been read before the primary's.
-func whyRecopy(own gtidSet, replica server, primary history) string {
+// lacks needs a member's transactions to have been read before the primary's.
+func (h history) lacks(own gtidSet) bool {
 	inherited := maps.Clone(own)
-	delete(inherited, primary.uuid) // A replica can apply a transaction that the primary has yet to commit.
-	switch {
-	case !primary.executed.includes(inherited):
+	delete(inherited, h.uuid) // A replica can apply a transaction that the primary has yet to commit.
+	return !h.executed.includes(inherited)
+}
+
+// whyRecopy is empty if a member can follow the primary.
+func (v view) whyRecopy(own gtidSet, primary history) string {
+	switch replica := v.server; {
+	case primary.lacks(own):
 		return "it has transactions that the primary does not have"
-	case replica.source != "" && !replica.isReceiving && !own.includes(primary.purged):
+	case replica.receiveError == logUnavailable && !own.includes(primary.purged):
 		return "the primary no longer has the log that it needs"
 	case replica.applyError == missingRow || replica.applyError == duplicateRow:
 		return "its rows differ from the primary's"
+	case v.isStuck():
+		return fmt.Sprint("it keeps failing to apply a transaction, with error ", replica.applyError)
 	}
 	return ""
 }
@@ -140,8 +151,8 @@ func (e *engine) compareWithPrimary(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if reason := whyRecopy(own, v.server, primary); reason != "" {
-		return e.discard(ctx, v.topology.term, reason)
+	if reason := v.whyRecopy(own, primary); reason != "" {
+		return e.discard(ctx, v, own, primary, reason)
 	}
 	if v.isFollowing() {
 		e.update(func(now *view) { now.comparedTerm = v.topology.term })
@@ -149,16 +160,25 @@ func (e *engine) compareWithPrimary(ctx context.Context) error {
 	return nil
 }
 
-func (e *engine) discard(ctx context.Context, term, reason string) error {
+func (e *engine) discard(ctx context.Context, v view, own gtidSet, primary history, reason string) (err error) {
 	e.serverMu.Lock()
 	defer e.serverMu.Unlock()
+	if member.IsAbsent(member.DataDir) { // Another comparison was faster.
+		return nil
+	}
+	var kept string
+	if primary.lacks(own) {
+		if kept, err = e.keepErrantLog(ctx, v, primary); err != nil {
+			return err
+		}
+	}
 	e.log.Warn("this member copies the primary again", "reason", reason)
 	if err := member.Systemctl(ctx, "stop", serverUnit); err != nil {
 		return err
 	}
 	// The member may have been promoted just before its server stopped.
-	if t, err := e.readTopology(ctx); err != nil || t.term != term {
-		return cmp.Or(member.Systemctl(ctx, "start", serverUnit), err)
+	if t, err := e.readTopology(ctx); err != nil || t.term != v.topology.term {
+		return cmp.Or(member.Systemctl(ctx, "start", serverUnit), os.RemoveAll(kept), err)
 	}
 	if err := os.RemoveAll(copyDir); err != nil {
 		return err

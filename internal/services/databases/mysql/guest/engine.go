@@ -27,14 +27,18 @@ const (
 	account member.Account = "vitess"
 
 	serverUnit, tabletUnit, gateUnit, failoverUnit = "hcp-mysql", "hcp-vttablet", "hcp-vtgate", "hcp-vtorc"
-	snapshotUnit                                   = "hcp-mysql-snapshot"
+	snapshotUnit, etcdUnit                         = "hcp-mysql-snapshot", "hcp-etcd"
 
 	imageDir                 = "/usr/lib/hcp-mysql"
 	tmpDir, snapshotDir      = member.HomeDir + "/tmp", member.HomeDir + "/snapshot"
 	serverSocket, gateSocket = "/run/mysqld/mysql.sock", "/run/vtgate/vtgate.sock"
 	serverPort, peerUser     = "3307", "vt_repl"
+	tabletPort               = "16100"
 	cell, etcdAddress        = "hcp", "127.0.0.1:2378"
 	tabletHealthURL          = "http://127.0.0.1:15100/healthz"
+	tabletQueryURL           = "http://127.0.0.1:15100/debug/health"
+	failoverHealthURL        = "http://127.0.0.1:15200/debug/liveness"
+	gateHealthURL            = "http://127.0.0.1:15000/debug/health"
 )
 
 type engine struct {
@@ -43,10 +47,11 @@ type engine struct {
 	log    *slog.Logger
 	chores *member.Chores
 	db     *sql.DB
-	local  *http.Client // for etcd and vttablet on loopback
+	local  *http.Client // for etcd and Vitess on loopback
 
-	serverMu, gateMu sync.Mutex // Each admits one that starts or stops the unit.
-	hasStaleSessions bool       // only Reconcile uses it
+	serverMu, gateMu sync.Mutex              // Each admits one that starts or stops the unit.
+	hasStaleSessions bool                    // only Reconcile uses it
+	blockingSince    map[int64]time.Duration // only endBlockers uses it
 
 	mu   sync.Mutex
 	view view
@@ -57,7 +62,7 @@ func New(dial agent.Dial, clk clock.Clock, log *slog.Logger) agent.Role {
 	e := &engine{
 		dial: dial, clk: clk, log: log,
 		chores: member.NewChores(clk, log),
-		db:     open("unix", serverSocket, "root"),
+		db:     open("unix", serverSocket, "root", withoutTimeLimit),
 		local:  &http.Client{Transport: &http.Transport{DialContext: dial}},
 	}
 	journal := &member.Journal{
@@ -153,7 +158,7 @@ func (e *engine) Restart(ctx context.Context) error {
 }
 
 func (e *engine) SwitchOver(ctx context.Context, s *member.Spec, target string) error {
-	if e.current().topology.ranks[target] == 0 {
+	if e.current().topology.ranks[target] <= 0 {
 		return fmt.Errorf("member %q is not a replica that has caught up; choose another, or try again later", target)
 	}
 	err := control(ctx, "PlannedReparentShard", "--new-primary="+tabletAlias(target), "--expected-primary="+tabletAlias(s.Member), "app/0")

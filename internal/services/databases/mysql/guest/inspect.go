@@ -12,10 +12,11 @@ import (
 )
 
 const serverQuery = `SELECT substring_index(@@version, '-', 1) AS version, NOT @@read_only AS is_writable,
-	@@max_connections AS max_connections, @@rpl_semi_sync_source_enabled AS awaits_replica, generation, access,
+	@@max_connections AS max_connections, @@rpl_semi_sync_source_enabled AS awaits_replica, generation, access, is_synchronous,
 	(SELECT json_objectagg(variable_name, variable_value) FROM performance_schema.global_status WHERE variable_name IN (
 		'Rpl_semi_sync_source_clients', 'Rpl_semi_sync_replica_status', 'Handler_commit', 'Handler_rollback',
 		'Innodb_buffer_pool_reads', 'Innodb_buffer_pool_read_requests')) AS status,
+	@@global.gtid_executed AS executed, NOT EXISTS (SELECT 1 FROM information_schema.schemata WHERE schema_name = 'app') AS is_dropped,
 	(SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_deadlocks') AS deadlocks,
 	(SELECT count(*) FROM performance_schema.threads LEFT JOIN performance_schema.events_transactions_current USING (thread_id)
 		WHERE processlist_user = 'vitess' AND (processlist_command <> 'Sleep' OR state = 'ACTIVE')) AS connections
@@ -25,10 +26,13 @@ const serverQuery = `SELECT substring_index(@@version, '-', 1) AS version, NOT @
 type server struct {
 	version                   string
 	isWritable, awaitsReplica bool
+	isDropped                 bool // the logical database
 	connectedReplicas         int64
 	usableConnections         int64
 	generation                int64 // of access
 	access                    string
+	isSynchronous             bool   // the durability of the last commits in this server's data
+	executed                  string // its GTIDs
 	metrics                   map[string]int64
 
 	// The rest is about a replica.
@@ -36,7 +40,7 @@ type server struct {
 	isReceiving, isApplying, isAcknowledging bool
 	lag                                      int64 // in seconds
 	position                                 int64 // changes while it applies the log
-	applyError                               int64
+	receiveError, applyError                 int64
 }
 
 func (e *engine) askServer(ctx context.Context) (server, error) {
@@ -57,10 +61,13 @@ func (e *engine) askServer(ctx context.Context) (server, error) {
 		version:           r["version"],
 		isWritable:        r["is_writable"] == "1",
 		awaitsReplica:     r["awaits_replica"] == "1",
+		isDropped:         r["is_dropped"] == "1",
 		connectedReplicas: status.number("Rpl_semi_sync_source_clients"),
 		usableConnections: usable,
 		generation:        r.number("generation"),
 		access:            r["access"],
+		isSynchronous:     r["is_synchronous"] == "1",
+		executed:          r["executed"],
 		metrics: map[string]int64{
 			"connections":        r.number("connections"),
 			"usable_connections": usable,
@@ -76,17 +83,26 @@ func (e *engine) askServer(ctx context.Context) (server, error) {
 		isAcknowledging: status["Rpl_semi_sync_replica_status"] == "ON",
 		lag:             replica.number("Seconds_Behind_Source"),
 		position:        replica.number("Exec_Source_Log_Pos"),
+		receiveError:    replica.number("Last_IO_Errno"),
 		applyError:      replica.number("Last_SQL_Errno"),
 	}, nil
 }
 
 func (e *engine) askTablet(ctx context.Context) bool {
-	request, err := http.NewRequestWithContext(ctx, http.MethodHead, tabletHealthURL, nil)
+	status, err := e.head(ctx, tabletHealthURL)
+	return err == nil && status == http.StatusOK
+}
+
+func (e *engine) head(ctx context.Context, url string) (status int, _ error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, url, nil)
 	if err != nil {
-		return false
+		return 0, err
 	}
 	response, err := e.local.Do(request)
-	return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	if err != nil {
+		return 0, err
+	}
+	return response.StatusCode, response.Body.Close()
 }
 
 // look keeps the earlier answers of what is slow, so that one slow answer neither moves a virtual IP nor ends sessions.
@@ -120,9 +136,7 @@ func (e *engine) look(ctx context.Context) view {
 		if v.server.version == "" || v.server.isWritable {
 			v.comparedTerm = ""
 		}
-		if !v.isDeposed() {
-			v.rightfulAt = v.now
-		}
+		*v = v.withTimes()
 	})
 }
 
@@ -138,10 +152,21 @@ func (e *engine) Inspect(ctx context.Context, _ *member.Spec) member.State {
 	if v.now-v.rightfulAt > stepDownTime {
 		e.chores.Start(ctx, "fence", stepDownTime, e.fence)
 	}
+	e.watchPrograms(ctx)
+	e.chores.Start(ctx, "review losses", 5*time.Second, e.reviewLosses)
+	if v.isStranded() {
+		e.chores.Start(ctx, "step aside", 2*time.Second, e.stepAside)
+	}
 	if v.isIsolated() {
 		return state
 	}
+	if v.hasSteppedAside {
+		e.chores.Start(ctx, "come back", time.Second, e.comeBack)
+	}
 	e.chores.Start(ctx, fmt.Sprint("announce ", v.isServing()), announceEvery, e.announce) // A change does not wait.
+	if v.isEmpty && v.isElected() {
+		e.chores.Start(ctx, "abdicate", 5*time.Second, e.abdicate)
+	}
 	if v.isEmpty {
 		if err := e.chores.Run(ctx, "fill", 2*time.Second, e.fill); err != nil {
 			state.Conditions = append(state.Conditions, condition("no_data", "copy_failed", "the member has no data yet: "+err.Error()))
@@ -151,12 +176,23 @@ func (e *engine) Inspect(ctx context.Context, _ *member.Spec) member.State {
 		return state
 	}
 	e.chores.Start(ctx, "purge log", 10*time.Second, e.purgeLog)
+	if v.isPrimary() && v.server.isDropped {
+		e.chores.Start(ctx, "create app", time.Second, e.createApp)
+	}
+	if v.hasOtherPrimary() {
+		e.chores.Start(ctx, "end blockers", 5*time.Second, e.endBlockers)
+	}
 	if v.hasOtherPrimary() && v.comparedTerm != v.topology.term {
 		e.chores.Start(ctx, "join", 0, e.compareWithPrimary)
 	} else if v.hasOtherPrimary() {
 		e.chores.Start(ctx, "compare", 10*time.Second, e.compareWithPrimary)
 	}
 	return state
+}
+
+// createApp is needed because a tenant's procedure can drop the logical database, without which vttablet serves nothing.
+func (e *engine) createApp(ctx context.Context) error {
+	return execute(ctx, e.db, "CREATE DATABASE IF NOT EXISTS app")
 }
 
 // fence ends a deposed primary that Vitess has not demoted. It starts again read-only.

@@ -30,7 +30,8 @@ func (e *engine) Reconcile(ctx context.Context, s *member.Spec) error {
 	if err := e.setDurability(ctx, s); err != nil {
 		return err
 	}
-	return cmp.Or(e.commit(ctx, "generation = ?, access = ?", s.Generation, accessOf(s)), e.tendGate(ctx))
+	err = e.commit(ctx, "generation = ?, access = ?, is_synchronous = ?", s.Generation, accessOf(s), s.IsSynchronous)
+	return cmp.Or(err, e.tendGate(ctx))
 }
 
 // setPrivileges ends vttablet's connections after a change, because they keep the privileges that they began with.

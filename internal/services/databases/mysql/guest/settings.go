@@ -42,6 +42,8 @@ func serverSettings(s *member.Spec) string {
 		settings[name] = value
 	}
 	settings[mysql.MaxConnections] = pools*connections(s) + internalConnections
+	// A session with a temporary table or a named lock leaves its pool, and must not take the connections of replication.
+	settings["max_user_connections"] = pools*connections(s) + internalConnections/2
 	text := "!include " + imageDir + "/base.cnf\n!include " + imageDir + "/member.cnf\n[mysqld]\n"
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		text += fmt.Sprintf("%s = %v\n", name, settings[name])
@@ -83,6 +85,9 @@ func (e *engine) loadCertificate(ctx context.Context, s *member.Spec) error {
 	const path = member.ConfigDir + "/loaded"
 	wanted := member.Digest(s.TLS.Certificate)
 	if loaded, err := os.ReadFile(path); err == nil && string(loaded) != wanted {
+		if e.current().server.lag > maxReadyLag { // vttablet drops the relay log, which has commits that this member has acknowledged.
+			return inProgress("catching_up", "the member loads its new certificate once it has caught up")
+		}
 		if err := execute(ctx, e.db, "ALTER INSTANCE RELOAD TLS"); err != nil {
 			return err
 		}

@@ -34,13 +34,16 @@ func open(network, address, user string, adjust ...func(*driver.Config)) *sql.DB
 	return sql.OpenDB(connector)
 }
 
+// withoutTimeLimit exempts the agent from a tenant's parameter.
+func withoutTimeLimit(c *driver.Config) { c.Params = map[string]string{"max_execution_time": "0"} }
+
 // openPeer uses the account for replication.
 func (e *engine) openPeer(s *member.Spec, name string) *sql.DB {
 	var address string
 	if i := slices.IndexFunc(s.Peers, func(p protocol.Peer) bool { return p.Name == name }); i >= 0 {
 		address = s.Peers[i].Address
 	}
-	return open("tcp", net.JoinHostPort(address, serverPort), peerUser, func(c *driver.Config) {
+	return open("tcp", net.JoinHostPort(address, serverPort), peerUser, withoutTimeLimit, func(c *driver.Config) {
 		c.DialFunc, c.TLS = e.dial, s.ClientTLS.Clone()
 	})
 }

@@ -29,11 +29,15 @@ const (
 const (
 	primaryAliasField, termStartField = 1, 8 // of Shard
 	uidField                          = 2    // of TabletAlias
+	mysqlHostField                    = 12   // of Tablet
 	durabilityField                   = 8    // of Keyspace
 )
 
 // The key of a silent member stays for presenceSeconds, which outlasts isolationTime.
 const presenceSeconds, announceEvery = 10, 2 * time.Second
+
+// writerRank is that of a primary that takes writes.
+const writerRank = -1
 
 // topology is what a majority of the members agree on.
 type topology struct {
@@ -41,7 +45,8 @@ type topology struct {
 	durability    string // empty until the keyspace exists
 	primary, term string
 	tablets       []string // the members that have ever had data
-	// ranks has the members that are present. A replica that serves has a higher one than those that began before it, and any other 0.
+	// ranks has the members that are present. A replica that serves has a higher one than those that began before it.
+	// Any other member has writerRank or 0.
 	ranks map[string]int
 }
 
@@ -101,7 +106,7 @@ func (t topology) rank(name string) int {
 	for _, rank := range t.ranks {
 		highest = max(highest, rank)
 	}
-	return cmp.Or(t.ranks[name], highest+1)
+	return cmp.Or(max(t.ranks[name], 0), highest+1)
 }
 
 // readTopology fails without a majority.
@@ -111,18 +116,32 @@ func (e *engine) readTopology(ctx context.Context) (topology, error) {
 	return parseTopology(answer.KVs), err
 }
 
-// announce tells the other members for presenceSeconds that this one is there, and whether it serves as a replica.
+// announce tells the other members for presenceSeconds that this one is there, and how it serves.
 func (e *engine) announce(ctx context.Context) error {
 	var lease struct{ ID string }
 	if err := e.callEtcd(ctx, "lease/grant", map[string]int{"TTL": presenceSeconds}, &lease); err != nil {
 		return err
 	}
 	v, rank := e.current(), 0
-	if v.isServing() {
+	if v.isPrimary() {
+		rank = writerRank
+	} else if v.isServing() {
 		rank = v.topology.rank(v.spec.Member)
 	}
 	key := map[string]any{"key": []byte(memberKeys + v.spec.Member), "value": fmt.Append(nil, rank), "lease": lease.ID}
 	return e.callEtcd(ctx, "kv/put", key, nil)
+}
+
+// withdrawServer removes the address of MySQL from the record of a member whose vttablet does not run.
+func (e *engine) withdrawServer(ctx context.Context, name string) error {
+	key := fmt.Appendf(nil, "%s%s-%010s/Tablet", tabletKeys, cell, serverID(name))
+	var answer struct{ KVs []keyValue }
+	if err := e.callEtcd(ctx, "kv/range", map[string][]byte{"key": key}, &answer); err != nil || len(answer.KVs) == 0 {
+		return err
+	}
+	// The last value of a field counts.
+	record := protowire.AppendString(protowire.AppendTag(answer.KVs[0].Value, mysqlHostField, protowire.BytesType), "")
+	return e.callEtcd(ctx, "kv/put", map[string][]byte{"key": key, "value": record}, nil)
 }
 
 func (e *engine) callEtcd(ctx context.Context, method string, request, response any) error {

@@ -2,6 +2,7 @@ package guest
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"time"
 
@@ -17,6 +18,8 @@ const (
 	stepDownTime = 15 * time.Second
 	// A replica is ready, or gets the read endpoint, only while it lags by at most so many seconds.
 	maxReadyLag, maxServingLag = 5, 30
+	// retryTime is how long vtorc may restart replication at a transaction that fails.
+	retryTime = time.Minute
 )
 
 // view is all that is known at one moment. Its methods do no I/O, and what it refers to is never modified.
@@ -29,14 +32,61 @@ type view struct {
 	now        time.Duration
 	lostAt     time.Duration // since when no majority has answered; topology is an earlier answer unless this is now
 	rightfulAt time.Duration // when the member last was not deposed
+	followedAt time.Duration // when the member last was not missing the commits of a primary
+	watchedAt  time.Duration // when vtorc last answered, or was not expected to
+	failure    failure
 
 	isEmpty         bool // the volume
 	isSlow          bool // server and isTabletServing are earlier answers
 	isTabletServing bool
 	isGateKnown     bool
 	hasTendedGate   bool
+	hasSteppedAside bool
+	loss            string // describes the last commits that a failover has lost
 	// comparedTerm is the last in which this replica was found to have no transaction that the primary lacks.
 	comparedTerm string
+}
+
+// failure is an error of a replica that has applied nothing since. MySQL forgets it whenever vtorc restarts replication.
+type failure struct {
+	code     int64
+	since    time.Duration
+	executed string
+}
+
+// withTimes notes what holds now, for the decisions that depend on how long it has not.
+func (v view) withTimes() view {
+	if !v.isDeposed() {
+		v.rightfulAt = v.now
+	}
+	if v.server.executed != v.failure.executed {
+		v.failure = failure{}
+	}
+	if v.server.applyError != 0 && v.failure.code == 0 {
+		v.failure = failure{code: v.server.applyError, since: v.now, executed: v.server.executed}
+	}
+	if v.watchedAt == 0 || v.server.version == "" || v.isIsolated() {
+		v.watchedAt = v.now
+	}
+	isPrimaryWriting := v.hasOtherPrimary() && v.topology.ranks[v.topology.primary] == writerRank
+	isCurrent := v.isFollowing() && !v.isSlow && v.failure.code == 0
+	if isCurrent || !isPrimaryWriting || v.followedAt == 0 || v.server.version == "" {
+		v.followedAt = v.now
+	}
+	return v
+}
+
+// isStale is needed because MySQL reports no lag while replication is stopped.
+func (v view) isStale() bool { return v.now-v.followedAt > maxServingLag*time.Second }
+
+// isStuck is false on a full volume, where a copy would fail too.
+func (v view) isStuck() bool {
+	return v.server.applyError != 0 && v.failure.code != 0 && v.now-v.failure.since > retryTime && !v.spec.IsNearlyFull
+}
+
+// isStranded reports whether this is a primary that has long been unable to serve, although its replicas may still follow it.
+func (v view) isStranded() bool {
+	return !v.spec.IsSingle() && v.topology.primary == v.spec.Member && v.server.version != "" && v.now-v.lostAt > stallTime
 }
 
 func (v view) isIsolated() bool {
@@ -66,7 +116,7 @@ func (v view) isServing() bool {
 	if !v.hasTendedGate { // A new agent continues what the last one announced.
 		isOpen = v.topology.ranks[v.spec.Member] > 0
 	}
-	return isOpen && v.isTabletServing && v.server.lag <= maxServingLag
+	return isOpen && v.isTabletServing && v.server.lag <= maxServingLag && !v.isStale()
 }
 
 func (v view) lacksReplica() bool {
@@ -160,6 +210,13 @@ func condition(kind, reason, message string) protocol.Condition {
 	return protocol.Condition{Type: kind, Reason: reason, Message: message}
 }
 
+func (v view) whyStale() string {
+	if v.failure.code != 0 {
+		return fmt.Sprintf("this replica cannot apply a transaction (MySQL error %d), so it serves no reads", v.failure.code)
+	}
+	return "this replica receives nothing from the primary, so it serves no reads"
+}
+
 func (v view) conditions() (all []protocol.Condition) {
 	if v.spec.MayInitialize {
 		return nil
@@ -172,6 +229,15 @@ func (v view) conditions() (all []protocol.Condition) {
 	}
 	if v.isPrimary() && v.lacksReplica() {
 		all = append(all, condition("commits_waiting", "no_synchronous_replica", "commits wait until a replica is available"))
+	}
+	if v.isStale() {
+		all = append(all, condition("replication_stopped", "not_following", v.whyStale()))
+	}
+	if v.now-v.watchedAt > 2*stallTime {
+		all = append(all, condition("failover_impaired", "vtorc_down", "vtorc does not run, so this member cannot start a failover"))
+	}
+	if v.loss != "" {
+		all = append(all, condition("commits_lost", "failover", v.loss))
 	}
 	return all
 }

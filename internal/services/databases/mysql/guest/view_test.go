@@ -21,7 +21,8 @@ func healthy(name string) view {
 			ranks: map[string]int{"m1": 0, "m2": 1, "m3": 1},
 		},
 		server: server{version: "8.4", isWritable: true, awaitsReplica: true, connectedReplicas: 2},
-		now:    time.Hour, lostAt: time.Hour, isTabletServing: true, isGateKnown: true, hasTendedGate: true,
+		now:    time.Hour, lostAt: time.Hour, followedAt: time.Hour, watchedAt: time.Hour,
+		isTabletServing: true, isGateKnown: true, hasTendedGate: true,
 	}
 	if name != "m1" {
 		v.server, v.comparedTerm = server{version: "8.4", source: "m1", isReceiving: true, isApplying: true, isAcknowledging: true}, "one"
@@ -84,6 +85,48 @@ func TestWhatAMemberDoes(t *testing.T) {
 	}
 }
 
+func TestWhatTimeChanges(t *testing.T) {
+	for _, c := range []struct {
+		name, member string
+		change       func(*view)
+		want         string
+	}{
+		{"healthy", "m2", func(*view) {}, "serving"},
+		{"cut off", "m2", func(v *view) { v.server.isReceiving = false }, "replication_stopped"},
+		{"hung", "m2", func(v *view) { v.isSlow = true }, "replication_stopped"},
+		{"without a primary that writes", "m2", func(v *view) { v.server.isReceiving, v.topology.ranks["m1"] = false, 0 }, "serving"},
+		{"failing", "m2", func(v *view) { v.server.applyError = 1146 }, "stuck replication_stopped"},
+		{"failing on a full volume", "m2", func(v *view) { v.server.applyError, v.spec.IsNearlyFull = 1114, true }, "replication_stopped"},
+		{"failing now and then", "m2", func(v *view) {
+			v.server.applyError, v.server.executed = int64(v.now.Seconds())%2*1205, v.now.String()
+		}, "serving"},
+		{"without vtorc", "m2", func(v *view) { v.watchedAt = time.Hour }, "serving failover_impaired"},
+		{"without etcd", "m1", func(v *view) { v.lostAt = time.Hour }, "stranded no_quorum"},
+		{"without etcd", "m2", func(v *view) { v.lostAt = time.Hour }, "no_quorum"},
+	} {
+		v := healthy(c.member)
+		v.topology.ranks["m1"] = writerRank
+		for range 70 {
+			v.now += time.Second
+			v.lostAt, v.watchedAt = v.now, v.now
+			c.change(&v)
+			v = v.withTimes()
+		}
+		var words []string
+		for word, is := range map[string]bool{"serving": v.isServing(), "stuck": v.isStuck(), "stranded": v.isStranded()} {
+			if is {
+				words = append(words, word)
+			}
+		}
+		for _, condition := range v.conditions() {
+			words = append(words, condition.Type)
+		}
+		if got := strings.Join(words, " "); got != c.want {
+			t.Errorf("%s, %s: got %q, want %q", c.member, c.name, got, c.want)
+		}
+	}
+}
+
 func TestTheNewerUsersAreInForce(t *testing.T) {
 	v := healthy("m2")
 	v.spec.Users = map[string]string{"bob": "*"}
@@ -129,11 +172,12 @@ func TestWhenAMemberIsCopiedAgain(t *testing.T) {
 		{"A:1-10,B:1-6", server{}, ""},
 		{"A:1-11", server{}, "does not have"},
 		{"A:1-3", server{source: "m1", isReceiving: true}, ""},
-		{"A:1-3", server{source: "m1"}, "no longer has the log"},
-		{"A:1-4", server{source: "m1"}, ""},
+		{"A:1-3", server{source: "m1"}, ""},
+		{"A:1-3", server{source: "m1", receiveError: logUnavailable}, "no longer has the log"},
+		{"A:1-4", server{source: "m1", receiveError: logUnavailable}, ""},
 		{"A:1-9", server{applyError: missingRow}, "differ"},
 	} {
-		if got := whyRecopy(gtids(t, c.own), c.replica, primary); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := (view{server: c.replica}).whyRecopy(gtids(t, c.own), primary); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s, %+v: got %q, want %q", c.own, c.replica, got, c.want)
 		}
 	}

@@ -45,19 +45,18 @@ func blackout(g *membertest.Group) {
 // splitBrain cuts the primary off from the other members, but not from its clients.
 func splitBrain(g *membertest.Group) {
 	primary, replicas := g.Primary()
-	nft := func(commands string) { primary.Run("exec", "ip", "netns", "exec", "tenant", "nft", commands) }
 	direct, err := Connect(g.T.Context(), g.Login(membertest.Login{Host: primary.Address}))
 	membertest.Must(g.T, err)
 	defer direct.Close()
 	peers := "{ " + replicas[0].Address + ", " + replicas[1].Address + " }"
-	nft("add table ip cut; add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in ip saddr " + peers + " drop")
+	cut(primary, "ip saddr "+peers+" drop")
 	if g.Insert(direct, g.T.Context()) == nil {
 		g.T.Error("a primary without its replicas has acknowledged a commit")
 	}
 	g.Eventually("another member alone to have the endpoint", func() bool { return g.Holder(agenttest.PrimaryAddress) != primary })
 	g.Write()
 	g.WantRefused(membertest.Login{Host: primary.Address})
-	nft("delete table ip cut")
+	heal(primary)
 	g.Apply()
 	last := slices.Max(g.Acknowledged)
 	g.Eventually("the former primary to catch up", func() bool { return slices.Contains(g.Rows(primary.Address), last) })

@@ -19,8 +19,8 @@ func create(t *testing.T, size int) *membertest.Group {
 }
 
 func TestOneMember(t *testing.T) {
-	create(t, 1).Steps(everydaySQL, privileges, parameters, purging, membertest.Logins, membertest.Closing, membertest.Restarts,
-		membertest.FullVolume, membertest.NewVMs, membertest.EmptyVolume)
+	create(t, 1).Steps(everydaySQL, privileges, oddTables, droppedDatabase, parameters, purging, membertest.Logins, membertest.Closing,
+		membertest.Restarts, membertest.FullVolume, membertest.NewVMs, membertest.EmptyVolume)
 }
 
 func TestThreeMembers(t *testing.T) {
@@ -30,6 +30,14 @@ func TestThreeMembers(t *testing.T) {
 
 func TestFailures(t *testing.T) {
 	create(t, 3).Steps(newAgents, membertest.Renewal, missedDocument, splitBrain, noReplica, crashes, blackout)
+}
+
+func TestStalls(t *testing.T) {
+	create(t, 3).Steps(orphanedLocks, healedDuringFailover, hungPrograms, lostEtcd, stalledVolume, blockedReplicas)
+}
+
+func TestLosses(t *testing.T) {
+	create(t, 3).Steps(lostInBlackout, lostCommits, purgedLog, brokenReplica)
 }
 
 func TestTenKillsWithoutHCP(t *testing.T) { create(t, 3).Steps(membertest.TenKills) }

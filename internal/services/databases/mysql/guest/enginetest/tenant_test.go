@@ -149,3 +149,22 @@ func purging(g *membertest.Group) {
 		return !strings.Contains(g.Members[0].Run("exec", "ls", "/srv/data/database/data"), "binlog.000001")
 	})
 }
+
+// oddTables restarts with tables that vttablet would refuse to load, and one that it would take for its own garbage.
+func oddTables(g *membertest.Group) {
+	const garbage = "_vt_drp_6ace8bcef73211ea87e9f875a4d24e90_20200915120410_"
+	run(g, "CREATE TABLE commented (n int PRIMARY KEY) COMMENT 'not a vitess_message'",
+		"CREATE TABLE discarded (n int PRIMARY KEY)", "ALTER TABLE discarded DISCARD TABLESPACE",
+		"CREATE TABLE "+garbage+" (n int PRIMARY KEY)")
+	g.Do(contract.TaskRestart, g.Members[0].Name)
+	g.Write()
+	run(g, "DROP TABLE commented, discarded, "+garbage)
+}
+
+// droppedDatabase uses a procedure, whose body vtgate does not check.
+func droppedDatabase(g *membertest.Group) {
+	run(g, "CREATE PROCEDURE wipe() DROP DATABASE app")
+	_ = try(g, "CALL wipe()") // The procedure drops itself too.
+	g.Eventually("an empty database", func() bool { return try(g, "CREATE TABLE ledger (n int PRIMARY KEY)") == nil })
+	g.Acknowledged = nil
+}
