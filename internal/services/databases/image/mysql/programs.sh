@@ -44,12 +44,36 @@ fetch_mysql() {
   done < <(conda_packages)
 }
 
-# patch_vitess makes a failover also stop a replica that is trying to reconnect. If that reached the former primary again, it would
-# acknowledge commits that the promotion then drops.
+# replace_once FILE OLD NEW
+replace_once() {
+  local text
+  [ "$(grep -cF "$2" "$1")" = 1 ] || die "$1 of $vitess has changed" "review patch_vitess in $self"
+  text=$(<"$1")
+  printf '%s\n' "${text/"$2"/"$3"}" >"$1"
+}
+
+# patch_vitess closes two ways in which a failover loses acknowledged commits.
 patch_vitess() {
-  local file=go/vt/vttablet/tabletmanager/rpc_replication.go
-  [ "$(grep -cF '!rs.IOHealthy()' "$file")" = 1 ] || die "$file of $vitess has changed" "review patch_vitess in $self"
-  sed -i 's/!rs.IOHealthy()/rs.IOState == replication.ReplicationStateStopped/' "$file"
+  local manager=go/vt/vttablet/tabletmanager
+  # A failover must also stop a replica that is trying to reconnect, or that can still acknowledge commits of the former primary.
+  replace_once $manager/rpc_replication.go '!rs.IOHealthy()' 'rs.IOState == replication.ReplicationStateStopped'
+  # A replica drops its relay log when it starts, so it must not count in a failover until it has received that again.
+  replace_once $manager/tm_init.go 'return primaryStatus.Position, nil' 'return primaryStatus.Position, tm.awaitRelayLog(primaryPosition)'
+  cat >>$manager/tm_init.go <<'END'
+
+func (tm *TabletManager) awaitRelayLog(wanted replication.Position) error {
+	for {
+		status, err := tm.MysqlDaemon.ReplicationStatus(tm.BatchCtx)
+		if err != nil || status.RelayLogPosition.AtLeast(wanted) {
+			return err
+		}
+		if status.IOState == replication.ReplicationStateStopped {
+			return fmt.Errorf("replication stopped before it had received the primary's log: %s", status.LastIOError)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+END
 }
 
 # compile_vitess DIR builds in a copy of the module, because Go installs no module that has replace directives.

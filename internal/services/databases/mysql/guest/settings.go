@@ -85,9 +85,6 @@ func (e *engine) loadCertificate(ctx context.Context, s *member.Spec) error {
 	const path = member.ConfigDir + "/loaded"
 	wanted := member.Digest(s.TLS.Certificate)
 	if loaded, err := os.ReadFile(path); err == nil && string(loaded) != wanted {
-		if e.current().server.lag > maxReadyLag { // vttablet drops the relay log, which has commits that this member has acknowledged.
-			return inProgress("catching_up", "the member loads its new certificate once it has caught up")
-		}
 		if err := execute(ctx, e.db, "ALTER INSTANCE RELOAD TLS"); err != nil {
 			return err
 		}

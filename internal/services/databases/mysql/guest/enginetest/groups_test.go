@@ -37,7 +37,7 @@ func TestStalls(t *testing.T) {
 }
 
 func TestLosses(t *testing.T) {
-	create(t, 3).Steps(lostInBlackout, lostCommits, purgedLog, brokenReplica)
+	create(t, 3).Steps(droppedRelayLogs, lostInBlackout, lostCommits, purgedLog, brokenReplica)
 }
 
 func TestTenKillsWithoutHCP(t *testing.T) { create(t, 3).Steps(membertest.TenKills) }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/databases/member/membertest"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -182,18 +183,28 @@ func healedDuringFailover(g *membertest.Group) {
 		hold(g, m.Address, "BEGIN", "SELECT * FROM held")
 	}
 	run(g, "DROP TABLE held")
+	for _, m := range g.Members { // The failover must begin while the replicas are still trying.
+		m.Run("exec", "systemctl", "stop", "hcp-vtorc")
+	}
+	cut(primary, "ip saddr != "+primary.Address+" tcp dport 16100 reject with tcp reset")
 	for _, m := range replicas {
 		nft(m, "add table ip refuse; add chain ip refuse out { type filter hook output priority 0; }; "+
 			"add rule ip refuse out tcp dport 3307 reject with tcp reset")
 		asRoot(g, m, "STOP REPLICA IO_THREAD; START REPLICA IO_THREAD")
 	}
-	cut(primary, "ip saddr != "+primary.Address+" tcp dport 16100 reject with tcp reset")
-	asRoot(g, primary, "DO sleep(6)") // vtorc begins within this time, and the replicas try for ten seconds.
+	replicas[0].Run("exec", "systemd-run", "--property=NetworkNamespacePath=/run/netns/tenant", "/opt/vitess/bin/vtctldclient",
+		"--server=internal", "--topo-implementation=etcd2", "--topo-global-server-address=127.0.0.1:2378", "--topo-global-root=/vitess/global",
+		"--tablet-manager-grpc-ca="+member.CAFile, "--tablet-manager-grpc-cert="+member.IdentityFile,
+		"--tablet-manager-grpc-key="+member.IdentityFile, "EmergencyReparentShard", "--wait-replicas-timeout=1m", "app/0")
+	asRoot(g, primary, "DO sleep(5)") // The replicas try for ten seconds.
 	for _, m := range replicas {
 		nft(m, "delete table ip refuse")
 	}
 	if g.As(membertest.Login{}, g.Insert) == nil {
 		g.T.Error("a replica has acknowledged a commit during a failover")
+	}
+	for _, m := range replicas { // A failover that has waited for longer than its lock lasts needs another attempt.
+		m.Run("exec", "systemctl", "start", "hcp-vtorc")
 	}
 	g.Eventually("another primary", func() bool { return g.Holder(agenttest.PrimaryAddress) != primary })
 	heal(primary)
@@ -224,4 +235,26 @@ func lostInBlackout(g *membertest.Group) {
 	g.Replace(primary, g.NewVolume("4G"))
 	g.Apply()
 	g.AwaitCondition(primary, "commits_lost", true)
+}
+
+// droppedRelayLogs loses the primary after its replicas have restarted, and before they have fetched again what they had acknowledged.
+func droppedRelayLogs(g *membertest.Group) {
+	primary, replicas := g.Primary()
+	awaitReplicas(g)
+	for _, m := range replicas {
+		hold(g, m.Address, "BEGIN", "SELECT * FROM ledger FOR SHARE")
+	}
+	g.Write()
+	for _, m := range replicas {
+		cut(m, "tcp sport 3307 drop")
+		m.Run("exec", "systemctl", "kill", "--signal=KILL", "hcp-mysql")
+	}
+	asRoot(g, primary, "DO sleep(15)") // The replicas start, and reach the primary's vttablet.
+	primary.Run("power-off")
+	for _, m := range replicas {
+		heal(m)
+	}
+	asRoot(g, replicas[0], "DO sleep(30)") // A failover would finish within this time.
+	primary.Run("start")
+	g.Apply()
 }
