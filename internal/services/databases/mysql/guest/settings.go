@@ -42,6 +42,8 @@ func serverSettings(s *member.Spec) string {
 		settings[name] = value
 	}
 	settings[mysql.MaxConnections] = pools*connections(s) + internalConnections
+	// A session with a temporary table or a named lock leaves its pool, and must not take the connections of replication.
+	settings["max_user_connections"] = pools*connections(s) + internalConnections/2
 	text := "!include " + imageDir + "/base.cnf\n!include " + imageDir + "/member.cnf\n[mysqld]\n"
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		text += fmt.Sprintf("%s = %v\n", name, settings[name])
