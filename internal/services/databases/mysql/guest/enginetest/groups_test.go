@@ -3,7 +3,6 @@
 package enginetest
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/lotuscloud/hcp/internal/dev/cephtest"
@@ -65,13 +64,7 @@ func TestATrialRestoreFindsADamagedPage(t *testing.T) {
 	for name, options := range map[string]string{"cold": "", "packed": "ROW_FORMAT = COMPRESSED", "sparse": "COMPRESSION = 'zlib'"} {
 		run(g, "CREATE TABLE "+name+" (n int PRIMARY KEY, text text) "+options, fill(name, "'text'"))
 	}
-	g.Do(contract.TaskRestart, "m1") // This writes all pages.
-	g.Do(contract.TaskBackup, "")
-	g.Do(contract.TaskVerify, "")
-
-	g.Members[0].Run("exec", "sh", "-c", "echo damage | dd of=/srv/data/database/data/app/cold.ibd bs=1 seek=330000 conv=notrunc,fsync")
-	g.Do(contract.TaskBackup, "")
-	if result := g.Attempt(contract.TaskVerify, ""); !strings.Contains(result, "damaged data") || !strings.Contains(result, "app/cold.ibd") {
-		t.Errorf("the result of the trial is %q", result)
-	}
+	membertest.Damage(g, func() {
+		g.Members[0].Run("exec", "sh", "-c", "echo damage | dd of=/srv/data/database/data/app/cold.ibd bs=1 seek=330000 conv=notrunc,fsync")
+	}, "app/cold.ibd")
 }
