@@ -5,6 +5,7 @@ package enginetest_test
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -77,7 +78,7 @@ func TestABackupNeverBlocksWrites(t *testing.T) {
 	g.Config.Backups = &contract.Backups{Repository: store.NewRepository(t, "backups"), RetentionDays: 7}
 	g.Create()
 	g.Do(contract.TaskArchive, "")
-	g.Steps(openTransaction, killedAgent, overrunOplog(store))
+	g.Steps(openTransaction, killedAgent, overrunOplog(store), manyFiles)
 }
 
 func openTransaction(g *group) {
@@ -126,4 +127,18 @@ func overrunOplog(store *membertest.ObjectStore) func(*group) {
 		g.Eventually("a new base backup", func() bool { return len(g.Status(m).Backups) > before })
 		g.Do(contract.TaskVerify, "")
 	}
+}
+
+// Each index is a file, and a process may open only 1024 by default.
+func manyFiles(g *group) {
+	var indexes []string
+	for i := range 60 {
+		indexes = append(indexes, fmt.Sprintf(`{"key": {"f%d": 1}, "name": "f%[1]d"}`, i))
+	}
+	c := login(g, contract.Admin)
+	for i := range 18 {
+		c.run(g, "app", fmt.Sprintf(`{"createIndexes": "wide%d", "indexes": [%s]}`, i, strings.Join(indexes, ", ")))
+	}
+	g.Do(contract.TaskArchive, "")
+	g.Do(contract.TaskVerify, "")
 }
