@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"regexp"
 	"sync"
 	"sync/atomic"
@@ -95,7 +96,11 @@ func configuration(s *member.Spec) string {
 	set["enableLocalhostAuthBypass"] = false
 	set["indexBuildMinAvailableDiskSpaceMB"] = 100         // The default is half of the smallest volume.
 	set["shutdownTimeoutMillisForSignaledShutdown"] = 1000 // The endpoint has moved by then.
-	text, _ := json.Marshal(object{                        // Its values always encode.
+	set["rollbackTimeLimitSecs"] = math.MaxInt32           // By default, a former primary crashes for good if its last writes span a day.
+	if !s.IsSingle() {
+		set["watchdogPeriodSeconds"] = 60 // A primary whose volume hangs would go on answering heartbeats. This is the minimum.
+	}
+	text, _ := json.Marshal(object{ // Its values always encode.
 		"net": object{
 			"bindIp":           "0.0.0.0",
 			"port":             mongodb.Port,

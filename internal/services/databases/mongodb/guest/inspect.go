@@ -16,16 +16,24 @@ import (
 // The states of a member.
 const statePrimary, stateSecondary, stateRecovering, stateCopying = 1, 2, 3, 5
 
-// maxLag exceeds the ten seconds between the writes of an idle primary.
+// maxLag exceeds the time between the writes of an idle primary, which is up to 20 seconds.
 const maxLag = 30 * time.Second
 
 // sight is what the server has said last. Its methods do no I/O.
 type sight struct {
 	at        time.Duration
-	isEmpty   bool // It is in no replica set.
+	committed watermark // by a majority
+	durable   watermark // on this member's volume
+	isEmpty   bool      // It is in no replica set.
 	server    serverStatus
 	set       setStatus
 	databases []string
+}
+
+// watermark is a position, and since when the member has had it in its present state.
+type watermark struct {
+	position
+	since time.Duration
 }
 
 type serverStatus struct {
@@ -41,6 +49,7 @@ type setStatus struct {
 	IsTooStale bool `bson:"tooStale"` // No member has the log that this one needs.
 	Optimes    struct {
 		Committed position `bson:"lastCommittedOpTime"`
+		Durable   position `bson:"durableOpTime"`
 	}
 	InitialSync struct {
 		Bytes int64 `bson:"approxTotalBytesCopied"`
@@ -71,8 +80,8 @@ func (e *engine) Inspect(ctx context.Context, s *member.Spec) member.State {
 	}
 	now := e.clk.Mono()
 	seen, err := e.look(ctx)
-	if seen.at = now; err == nil || e.clk.Mono()-e.last.at > electionTimeout {
-		e.last = seen
+	if err == nil || e.clk.Mono()-e.last.at > electionTimeout {
+		e.last = seen.after(e.last, now)
 	}
 	state := e.last.state(s)
 	if err != nil {
@@ -124,6 +133,35 @@ func (e *engine) sizeOplog(ctx context.Context, s *member.Spec) error {
 	return e.run(ctx, command("replSetResizeOplog", 1, "size", float64(size)), nil)
 }
 
+// after dates a sight, and the positions that have moved since the previous one.
+func (v sight) after(previous sight, now time.Duration) sight {
+	follow := func(old watermark, current position) watermark {
+		if current == old.position && v.set.OwnState == previous.set.OwnState {
+			return old
+		}
+		return watermark{current, now}
+	}
+	v.at = now
+	v.committed, v.durable = follow(previous.committed, v.set.Optimes.Committed), follow(previous.durable, v.set.Optimes.Durable)
+	return v
+}
+
+// waitingCommits returns the condition of a primary whose commits wait. The heartbeats do not show a member whose volume hangs.
+func (v sight) waitingCommits(s *member.Spec) []protocol.Condition {
+	waiting := func(reason, message string) []protocol.Condition {
+		return []protocol.Condition{{Type: "commits_waiting", Reason: reason, Message: message}}
+	}
+	switch {
+	case s.IsSynchronous && v.first(stateSecondary).Host == "":
+		return waiting("no_synchronous_replica", "commits wait until a replica is available")
+	case v.at-v.durable.since > maxLag:
+		return waiting("storage_stalled", "the primary cannot write to its data volume, so commits may wait")
+	case s.IsSynchronous && v.at-v.committed.since > maxLag:
+		return waiting("no_synchronous_replica", "commits wait, because no replica confirms them")
+	}
+	return nil
+}
+
 // first is zero if no member that answers is in that state.
 func (v sight) first(state int) node {
 	if i := slices.IndexFunc(v.set.Members, func(n node) bool { return n.Health > 0 && n.State == state }); i >= 0 {
@@ -156,10 +194,13 @@ func (v sight) state(s *member.Spec) member.State {
 	}
 	hasQuorum := self.Host != "" && 2*len(lost) < len(v.set.Members)
 	primary := v.first(statePrimary)
-	lag := max(primary.Applied.Sub(self.Applied), 0)
+	stored := time.Unix(int64(v.set.Optimes.Durable.Time.T), 0) // A replica applies the log in memory while its volume hangs.
+	lag := max(primary.Applied.Sub(self.Applied), primary.Applied.Sub(stored), 0)
+	var waiting []protocol.Condition
 	switch {
 	case self.State == statePrimary:
-		state.Term, state.IsReady = strconv.FormatInt(v.set.Term, 10), hasQuorum
+		waiting = v.waitingCommits(s)
+		state.Term, state.IsReady = strconv.FormatInt(v.set.Term, 10), hasQuorum && waiting == nil
 		state.VirtualIPs, state.Databases = []string{contract.PrimaryIP}, v.logicalDatabases(s)
 	case self.State == stateSecondary && primary.Host != "":
 		state.IsReady = lag <= maxLag
@@ -183,10 +224,8 @@ func (v sight) state(s *member.Spec) member.State {
 		state.Conditions = []protocol.Condition{
 			{Type: "no_quorum", Reason: "members_unreachable", Message: "this member cannot reach a majority of the members"},
 		}
-	case self.State == statePrimary && s.IsSynchronous && v.first(stateSecondary).Host == "":
-		state.Conditions = []protocol.Condition{
-			{Type: "commits_waiting", Reason: "no_synchronous_replica", Message: "commits wait until a replica is available"},
-		}
+	default:
+		state.Conditions = waiting
 	}
 	return state
 }
