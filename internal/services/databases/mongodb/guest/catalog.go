@@ -45,7 +45,7 @@ func (e *engine) Reconcile(ctx context.Context, s *member.Spec) error {
 	if err := e.run(ctx, command("setUserWriteBlockMode", 1, "global", s.IsClosed || s.IsNearlyFull), nil); err != nil {
 		return err
 	}
-	_, err = e.commit(ctx)
+	_, err = commit(ctx, e.server())
 	return err
 }
 

@@ -22,7 +22,7 @@ type object = map[string]any
 const mechanism = "SCRAM-SHA-256"
 
 // MongoDB's error codes.
-const codeIllegalOperation, codeAlreadyInitialized, codeNotYetInitialized = 20, 23, 94
+const codeIllegalOperation, codeAlreadyInitialized, codeNotYetInitialized, codeNotWritablePrimary = 20, 23, 94, 10107
 
 func hasCode(err error, codes ...int) bool {
 	refusal, isRefusal := errors.AsType[mongo.ServerError](err)

@@ -24,7 +24,7 @@ func oplogOf(client *mongo.Client) *mongo.Collection {
 }
 
 // commit returns the position of a write that a majority has.
-func (e *engine) commit(ctx context.Context) (position, error) {
+func commit(ctx context.Context, client *mongo.Client) (position, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	var answer struct {
@@ -32,7 +32,7 @@ func (e *engine) commit(ctx context.Context) (position, error) {
 	}
 	beat := object{"q": object{"_id": "heartbeat"}, "u": object{"$inc": object{"count": int64(1)}}, "upsert": true}
 	update := command("update", stateCollection, "updates", bson.A{beat}, "writeConcern", object{"w": "majority"})
-	err := runIn(ctx, e.server().Database("config"), update, &answer)
+	err := runIn(ctx, client.Database("config"), update, &answer)
 	if err == nil && answer.At.Time.IsZero() {
 		err = errors.New("MongoDB has not confirmed a write")
 	}
@@ -41,7 +41,7 @@ func (e *engine) commit(ctx context.Context) (position, error) {
 
 // Position implements archive.Source.
 func (e *engine) Position(ctx context.Context) (string, error) {
-	at, err := e.commit(ctx)
+	at, err := commit(ctx, e.server())
 	text, _ := json.Marshal(at) // Numbers always encode.
 	return string(text), err
 }

@@ -33,16 +33,16 @@ func (e *engine) Recover(ctx context.Context, dir string, snapshot io.Reader, lo
 		return err
 	}
 	err := e.offline(ctx, dir, func(c *mongo.Client) error { return appendLog(ctx, c, log, until) },
-		"allowDocumentsGreaterThanMaxUserSize=true")
+		"--setParameter=allowDocumentsGreaterThanMaxUserSize=true")
 	if err != nil {
 		return fmt.Errorf("append the log: %w", err)
 	}
 	err = e.offline(ctx, dir, func(*mongo.Client) error { return nil },
-		"recoverFromOplogAsStandalone=true", "takeUnstableCheckpointOnShutdown=true")
+		"--setParameter=recoverFromOplogAsStandalone=true", "--setParameter=takeUnstableCheckpointOnShutdown=true")
 	if err != nil {
 		return fmt.Errorf("replay the log: %w", err)
 	}
-	return e.offline(ctx, dir, func(c *mongo.Client) error {
+	err = e.offline(ctx, dir, func(c *mongo.Client) error {
 		_, err := c.Database("admin").Collection("system.users").DeleteMany(ctx, object{})
 		config := c.Database("config")
 		// A server with pre-images of change streams and no oplog crashes.
@@ -52,6 +52,36 @@ func (e *engine) Recover(ctx context.Context, dir string, snapshot io.Reader, lo
 		}
 		return validate(ctx, c)
 	})
+	if err != nil {
+		return err
+	}
+	return e.rehearse(ctx, dir)
+}
+
+// rehearse founds a replica set on a clone of the data. Only a member resumes index builds, and reads the state of sessions and
+// change streams, so data that a standalone server accepts can still crash it.
+func (e *engine) rehearse(ctx context.Context, dir string) error {
+	clone := dir + "/rehearsal"
+	if err := cloneFiles(ctx, dir, clone); err != nil {
+		return err
+	}
+	err := e.offline(ctx, clone, func(c *mongo.Client) error {
+		config := object{"_id": setName, "members": bson.A{object{"_id": 0, "host": offlineSocket}}}
+		if err := run(ctx, c, command("replSetInitiate", config), nil); err != nil {
+			return err
+		}
+		return e.chores.Await(ctx, 15*time.Minute, "the first commit", func() (bool, error) {
+			_, err := commit(ctx, c)
+			if hasCode(err, codeNotWritablePrimary) {
+				return false, nil
+			}
+			return true, err
+		})
+	}, "--replSet="+setName, "--oplogSize=64")
+	if err != nil && ctx.Err() == nil {
+		err = fmt.Errorf("%w: it does not start as a replica set: %w", archive.ErrUnsound, err)
+	}
+	return cmp.Or(os.RemoveAll(clone), err)
 }
 
 // validate also corrects the counts, which recovery leaves at those of the snapshot. A capped collection deletes by its count.
@@ -127,19 +157,20 @@ func appendLog(ctx context.Context, c *mongo.Client, log iter.Seq[io.Reader], un
 }
 
 // offline runs a server that has no network, does nothing by itself and stops cleanly.
-func (e *engine) offline(ctx context.Context, dir string, work func(*mongo.Client) error, parameters ...string) error {
+func (e *engine) offline(ctx context.Context, dir string, work func(*mongo.Client) error, flags ...string) error {
 	args := []string{
 		program, "--dbpath", dir, "--bind_ip", offlineSocket, "--nounixsocket", "--wiredTigerCacheSizeGB", "0.25",
 		"--quiet", "--logpath", offlineLog,
 	}
-	parameters = append(parameters, "ttlMonitorEnabled=false", "disableLogicalSessionCacheRefresh=true",
-		"indexBuildMinAvailableDiskSpaceMB=0", "maxBSONDepth=250") // An entry of the oplog is deeper than its document.
-	for _, p := range parameters {
-		args = append(args, "--setParameter", p)
+	for _, parameter := range []string{
+		"ttlMonitorEnabled=false", "disableLogicalSessionCacheRefresh=true", "indexBuildMinAvailableDiskSpaceMB=0",
+		"maxBSONDepth=250", // An entry of the oplog is deeper than its document.
+	} {
+		args = append(args, "--setParameter="+parameter)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	server := account.Command(ctx, args...)
+	server := account.Command(ctx, append(args, flags...)...)
 	if err := cmp.Or(os.RemoveAll(offlineLog), server.Start()); err != nil {
 		return err
 	}

@@ -20,14 +20,14 @@ func (e *engine) Snapshot(ctx context.Context, store func(io.Reader) error) erro
 	e.snapshotMu.Lock()
 	defer e.snapshotMu.Unlock()
 	defer func() { _ = os.RemoveAll(cloneDir) }() // So does the next one.
-	before, err := e.commit(ctx)
+	before, err := commit(ctx, e.server())
 	if err := cmp.Or(err, os.RemoveAll(cloneDir)); err != nil {
 		return err
 	}
 	if err := e.clone(ctx); err != nil {
 		return err
 	}
-	after, err := e.commit(ctx)
+	after, err := commit(ctx, e.server())
 	if err != nil || after.Term != before.Term {
 		return cmp.Or(err, errors.New("there was an election during the backup"))
 	}
@@ -50,8 +50,14 @@ func (e *engine) clone(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	_, err := account.Run(ctx, "sh", "-c", `mkdir "$2" && cd "$1" && find . -mindepth 1 -maxdepth 1 ! -name diagnostic.data ! -name _tmp `+
-		`-exec cp --archive --reflink=always --target-directory="$2" {} +`, "-", member.DataDir, cloneDir)
+	return cloneFiles(ctx, member.DataDir, cloneDir)
+}
+
+// cloneFiles leaves out what a locked server still changes. The new folder may be in the old one.
+func cloneFiles(ctx context.Context, from, to string) error {
+	const script = `mkdir "$2" && cd "$1" && find . -mindepth 1 -maxdepth 1 ! -samefile "$2" ! -name diagnostic.data ! -name _tmp ` +
+		`! -name 'watchdog_probe*' -exec cp --archive --reflink=always --target-directory="$2" {} +`
+	_, err := account.Run(ctx, "sh", "-c", script, "-", from, to)
 	return err
 }
 
