@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
+	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
@@ -20,14 +22,20 @@ import (
 // stateCollection is in the database config, where no role of a tenant lets it write to it.
 const stateCollection = "hcp"
 
-// Reconcile implements member.Engine.
+// Reconcile implements member.Engine. Nothing waits for a replica before writes are blocked, because writes that wait take space too.
 func (e *engine) Reconcile(ctx context.Context, s *member.Spec) error {
-	_, err := e.server().Database("config").Collection(stateCollection).UpdateOne(ctx,
+	states := e.server().Database("config").Collection(stateCollection, options.Collection().SetWriteConcern(writeconcern.W1()))
+	_, err := states.UpdateOne(ctx,
 		object{"_id": "document", "generation": object{"$lte": s.Generation}},
-		object{"$set": object{"generation": s.Generation}},
+		object{"$set": object{"generation": s.Generation, "closed": s.IsClosed}},
 		options.UpdateOne().SetUpsert(true))
 	if mongo.IsDuplicateKeyError(err) {
-		return member.ErrOutdated
+		// The block is replicated, and must follow this member's volume whatever the age of its document.
+		var newest struct{ Closed bool }
+		if err := states.FindOne(ctx, object{"_id": "document"}).Decode(&newest); err != nil {
+			return err
+		}
+		return cmp.Or(e.blockWrites(ctx, newest.Closed || s.IsNearlyFull), member.ErrOutdated)
 	}
 	if err != nil {
 		return err
@@ -36,17 +44,22 @@ func (e *engine) Reconcile(ctx context.Context, s *member.Spec) error {
 	if !s.IsSynchronous && !s.IsSingle() {
 		concern = 1
 	}
-	if err := e.run(ctx, command("setDefaultRWConcern", 1, "defaultWriteConcern", object{"w": concern}), nil); err != nil {
+	setConcern := command("setDefaultRWConcern", 1, "defaultWriteConcern", object{"w": concern}, "writeConcern", object{"w": 1})
+	if err := e.run(ctx, setConcern, nil); err != nil {
+		return err
+	}
+	if err := e.blockWrites(ctx, s.IsClosed || s.IsNearlyFull); err != nil {
 		return err
 	}
 	if err := e.changeUsers(ctx, s); err != nil {
 		return err
 	}
-	if err := e.run(ctx, command("setUserWriteBlockMode", 1, "global", s.IsClosed || s.IsNearlyFull), nil); err != nil {
-		return err
-	}
 	_, err = commit(ctx, e.server())
 	return err
+}
+
+func (e *engine) blockWrites(ctx context.Context, isBlocked bool) error {
+	return e.run(ctx, command("setUserWriteBlockMode", 1, "global", isBlocked), nil)
 }
 
 // rolesOf gives nobody a role that can grant roles, or change the replica set.

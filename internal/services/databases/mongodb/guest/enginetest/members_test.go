@@ -3,6 +3,8 @@
 package enginetest_test
 
 import (
+	"context"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +24,8 @@ func TestOneMember(t *testing.T) {
 func TestThreeMembers(t *testing.T) {
 	g := newGroup(t, 3)
 	g.Create()
-	g.Steps(membertest.Switchover, membertest.Partition, membertest.LostMember, membertest.Restarts, olderDocument, durability)
+	g.Steps(membertest.Switchover, membertest.Partition, membertest.LostMember, membertest.Restarts, olderDocument, durability,
+		stalledReplicas, stalledPrimary)
 }
 
 func TestAMemberThatLacksData(t *testing.T) {
@@ -99,7 +102,7 @@ func parameters(g *group) {
 	want(60)
 }
 
-// A replica that has missed a document must not bring back a removed user when it is elected.
+// A replica that has missed a document must not bring back a removed user when it is elected, and must still protect its volume.
 func olderDocument(g *group) {
 	g.Config.Users["old"] = g.Verifier(membertest.Password)
 	g.Apply()
@@ -113,6 +116,8 @@ func olderDocument(g *group) {
 	if _, err := login(g, "old").try(g, "admin", `{"connectionStatus": 1}`); err == nil {
 		g.T.Error("a removed user can log in again")
 	}
+	membertest.FullVolume(g)
+	g.Write()
 	g.Apply()
 }
 
@@ -155,4 +160,44 @@ func durability(g *group) {
 			g.T.Errorf("the default write concern is %s, want %s", got, c.want)
 		}
 	}
+}
+
+// stall makes every write to a member's volume hang, while its server still answers heartbeats.
+func stall(m *membertest.Member) (resume func()) {
+	m.Run("exec", "fsfreeze", "--freeze", "/srv/data")
+	return func() { m.Run("exec", "fsfreeze", "--unfreeze", "/srv/data") }
+}
+
+func awaitWaitingCommits(g *group, primary *membertest.Member, reason string) {
+	g.T.Helper()
+	g.Await(primary.Name, "that it is not ready, with the reason "+reason, func(r protocol.Report) bool {
+		return !r.IsReady && slices.ContainsFunc(r.Conditions, func(c protocol.Condition) bool { return c.Reason == reason })
+	})
+}
+
+// The owner can get out of that state by giving up synchronous commits.
+func stalledReplicas(g *group) {
+	primary, replicas := g.Primary()
+	defer g.Apply()
+	for _, m := range replicas {
+		defer stall(m)()
+	}
+	awaitWaitingCommits(g, primary, "no_synchronous_replica")
+	g.Config.IsSynchronous = false
+	g.Send(primary)
+	g.Config.IsSynchronous = true
+	g.Eventually("an asynchronous commit", func() bool {
+		return nil == g.As(membertest.Login{}, func(c membertest.Client, ctx context.Context) error { return c.Insert(ctx, -rand.Int()) })
+	})
+}
+
+func stalledPrimary(g *group) {
+	primary, replicas := g.Primary()
+	defer g.Apply()
+	defer stall(primary)()
+	awaitWaitingCommits(g, primary, "storage_stalled")
+	g.Eventually("a failover", func() bool {
+		return slices.ContainsFunc(replicas, func(m *membertest.Member) bool { return g.Report(m.Name).IsLeader })
+	})
+	g.Write()
 }
