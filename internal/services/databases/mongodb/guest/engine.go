@@ -45,8 +45,9 @@ type engine struct {
 
 	serverMu   sync.Mutex // admits one that starts or stops the server.
 	snapshotMu sync.Mutex
-	isUnlocked atomic.Bool // The server has confirmed that no snapshot pauses its writes.
-	last       sight       // Only Inspect uses it.
+	isUnlocked atomic.Bool                 // The server has confirmed that no snapshot pauses its writes.
+	spec       atomic.Pointer[member.Spec] // of the last Configure
+	last       sight                       // Only Inspect uses it.
 
 	mu          sync.Mutex
 	client      *mongo.Client // nil before the first Configure
@@ -123,6 +124,7 @@ func configuration(s *member.Spec) string {
 
 // Configure implements member.Engine.
 func (e *engine) Configure(ctx context.Context, s *member.Spec) error {
+	e.spec.Store(s)
 	err := errors.Join(account.WriteFile(keyFile, key(s)), account.WriteFile(configFile, configuration(s)))
 	if err := cmp.Or(err, e.connect(s)); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/databases/member/archive"
 )
 
@@ -48,11 +49,57 @@ func (e *engine) Position(ctx context.Context) (string, error) {
 
 // WriteLog implements archive.Source. It writes the entries in BSON.
 func (e *engine) WriteLog(ctx context.Context, after, until string, w io.Writer) error {
-	var first, last, at position
+	var first, last position
 	if err := errors.Join(json.Unmarshal([]byte(after), &first), json.Unmarshal([]byte(until), &last)); err != nil {
 		return err
 	}
-	cursor, err := oplogOf(e.server()).Find(ctx, object{"ts": object{"$gte": first.Time, "$lte": last.Time}})
+	hasFirst, err := hasEntry(ctx, e.server(), first)
+	if err != nil {
+		return err
+	}
+	if hasFirst {
+		return copyLog(ctx, e.server(), first, last, w)
+	}
+	// The oplog of a member begins with its copy of the data, so a replica may have more than a new primary.
+	s := e.spec.Load()
+	for _, peer := range s.Peers {
+		if peer.Name == s.Member {
+			continue
+		}
+		client, err := e.open(s, peer.Address)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = client.Disconnect(ctx) }()
+		if e.hasLog(ctx, client, first, last) {
+			return copyLog(ctx, client, first, last, w)
+		}
+	}
+	return archive.ErrGap
+}
+
+// hasLog gives a replica a moment to get the last entry. It is false for one that does not answer.
+func (e *engine) hasLog(ctx context.Context, replica *mongo.Client, first, last position) bool {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	if hasFirst, _ := hasEntry(ctx, replica, first); !hasFirst {
+		return false
+	}
+	return e.chores.Await(ctx, member.Forever, "the last entry", func() (bool, error) { return hasEntry(ctx, replica, last) }) == nil
+}
+
+func hasEntry(ctx context.Context, client *mongo.Client, at position) (bool, error) {
+	var found position
+	err := oplogOf(client).FindOne(ctx, object{"ts": at.Time}).Decode(&found)
+	if errors.Is(err, mongo.ErrNoDocuments) {
+		return false, nil
+	}
+	return found == at, err
+}
+
+func copyLog(ctx context.Context, client *mongo.Client, first, last position, w io.Writer) error {
+	var at position
+	cursor, err := oplogOf(client).Find(ctx, object{"ts": object{"$gte": first.Time, "$lte": last.Time}})
 	if err != nil {
 		return err
 	}

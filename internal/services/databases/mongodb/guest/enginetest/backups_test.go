@@ -20,7 +20,11 @@ import (
 
 func TestBackups(t *testing.T) {
 	enginetest.SupplyMongod(t)
-	membertest.Backups(t, mongodb.Engine(), enginetest.Connect, awkwardChanges, checkAwkwardChanges)
+	change := func(g *group) {
+		membertest.LostMember(g) // Its successor lacks the log that the archive needs next, which must cause no gap.
+		awkwardChanges(g)
+	}
+	membertest.Backups(t, mongodb.Engine(), enginetest.Connect, change, checkAwkwardChanges)
 }
 
 // awkwardChanges are those that a replay of the oplog through commands is known to get wrong.
