@@ -22,6 +22,8 @@ import (
 
 const day = 24 * time.Hour
 
+var errCrash = errors.New("the server has crashed")
+
 // world is a bucket, and a database whose commits are the times at which they happened.
 type world struct {
 	clock.Clock
@@ -29,11 +31,13 @@ type world struct {
 	now     time.Time
 	objects map[string][]byte
 	putErr  error
+	busyFor int // the next puts
 
 	commits     []time.Time
 	dropped     int    // the commits that the log no longer has
 	ballast     []byte // is at the end of each snapshot.
 	unsoundFrom int    // commits, after which snapshots have damaged data
+	crashFrom   int    // commits, after which snapshots crash a recovery
 	base        int    // commits of the snapshot that was recovered last
 	restored    int    // commits
 }
@@ -47,6 +51,11 @@ func (w *world) open() *Archive { return &Archive{Store: w, Passphrase: "key", S
 
 func (w *world) Now() time.Time { return w.now }
 
+func (w *world) AfterFunc(_ time.Duration, f func()) func() bool {
+	f()
+	return nil
+}
+
 func (w *world) must(err error) {
 	w.t.Helper()
 	if err != nil {
@@ -55,6 +64,10 @@ func (w *world) must(err error) {
 }
 
 func (w *world) Put(_ context.Context, key string, content *io.SectionReader) (err error) {
+	if w.busyFor > 0 {
+		w.busyFor--
+		return bucket.Refusal("SlowDown")
+	}
 	if w.putErr == nil {
 		w.objects[key], err = io.ReadAll(content)
 	}
@@ -111,6 +124,9 @@ func (w *world) Recover(ctx context.Context, _ string, snapshot io.Reader, log i
 		return errors.New("the program has failed")
 	}
 	w.base = w.restored
+	if w.crashFrom > 0 && w.base >= w.crashFrom {
+		return errCrash
+	}
 	for segment := range log {
 		for i := 0; ; w.restored = max(w.restored, i+1) {
 			if _, err := fmt.Fscanln(segment, &i); err != nil {
@@ -128,6 +144,13 @@ func (w *world) Recover(ctx context.Context, _ string, snapshot io.Reader, log i
 		return ErrUnsound
 	}
 	return ctx.Err()
+}
+
+func (w *world) Check(context.Context) error {
+	if w.unsoundFrom > 0 {
+		return ErrUnsound
+	}
+	return nil
 }
 
 // live commits and archives once an hour, and backs up when that is due.
@@ -210,15 +233,62 @@ func TestNothingExpiresForBackupsThatAreNotVerified(t *testing.T) {
 func TestARestorePrefersASoundBackupButNeedsNone(t *testing.T) {
 	w, a := newWorld(t)
 	w.live(a, 72)
-	for unsoundFrom, want := range map[int]int{30: 26, 1: 51} {
-		w.unsoundFrom = unsoundFrom
-		if err := w.verify(a); !errors.Is(err, ErrUnsound) {
-			t.Errorf("the trial gives %v", err)
-		}
-		if w.wantRestored(end); w.base != want {
-			t.Errorf("the restore began at commit %d, want %d", w.base, want)
-		}
+	w.unsoundFrom = 30
+	if err := w.verify(a); !errors.Is(err, ErrUnsound) {
+		t.Errorf("the trial gives %v", err)
 	}
+	if w.wantRestored(end); w.base != 26 {
+		t.Errorf("the restore began at commit %d, want the second backup", w.base)
+	}
+	w.unsoundFrom = 1
+	if err := w.restore(end); !errors.Is(err, ErrUnsound) || w.base != 51 || w.restored != len(w.commits) {
+		t.Errorf("without a sound backup, a restore from commit %d to %d gives %v", w.base, w.restored, err)
+	}
+}
+
+func TestABackupThatCrashesTheServerIsPassedOver(t *testing.T) {
+	w, a := newWorld(t)
+	w.live(a, 72)
+	w.crashFrom = 30
+	w.wantRestored(end)
+
+	w.objects[w.keys("base")[0]][40]++
+	w.crashFrom = 10
+	err := w.restore(end)
+	if _, isFinal := errors.AsType[agent.Rejection](err); err == nil || isFinal || err.Error() != errCrash.Error() {
+		t.Errorf("got %v, want the crash, which may not recur", err)
+	}
+}
+
+func TestDamageIsFoundWithoutSpaceForATrial(t *testing.T) {
+	w, a := newWorld(t)
+	w.live(a, 24)
+	w.must(w.verify(a))
+	w.unsoundFrom = len(w.commits)
+	w.live(a, 72)
+	noRoom, cancel := context.WithCancelCause(t.Context())
+	cancel(ErrNoRoom)
+	if err := a.Verify(t.Context(), noRoom, t.TempDir()); !errors.Is(err, ErrUnsound) {
+		t.Errorf("the verification gives %v", err)
+	}
+	w.live(a, 24)
+	w.must(a.Expire(t.Context(), day))
+	w.wantRestored(end)
+	if s := a.Summary(); !errors.Is(s.VerifyErr, ErrUnsound) {
+		t.Errorf("a later backup has hidden the failure: %+v", s)
+	}
+}
+
+func TestABackupOfAFormerPrimaryDisplacesNoOther(t *testing.T) {
+	w, former := newWorld(t)
+	w.live(former, 2)
+	successor := w.open()
+	w.must(successor.Refresh(t.Context()))
+	w.now = w.now.Add(time.Minute)
+	w.must(former.BackUp(t.Context(), 0))
+	w.live(successor, 3)
+	w.must(errors.Join(w.verify(successor), successor.Expire(t.Context(), time.Hour)))
+	w.wantRestored(end)
 }
 
 func TestAGapIsNamedAndNeverSkipped(t *testing.T) {
@@ -293,4 +363,15 @@ func TestABackupOfSeveralObjectsIsWholeOrAbsent(t *testing.T) {
 		t.Errorf("without room for a trial, a cut backup gives %v", err)
 	}
 	w.wantRejected(end, "damaged")
+}
+
+func TestABusyStoreAndAnInterruptedDeleteLeaveNothingBehind(t *testing.T) {
+	w, a := newWorld(t)
+	const remains = "base/20260101-000000.000_00__0000005"
+	w.objects[remains], w.busyFor = nil, 2
+	w.live(a, 1)
+	w.must(a.Expire(t.Context(), day))
+	if got := w.keys("base"); len(got) != 1 || got[0] == remains {
+		t.Errorf("the archive has %v", got)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -68,7 +69,8 @@ func parseIndex(objects []bucket.Object) (x index) {
 		if match[5] == "" {
 			last.isComplete = true
 		} else {
-			last.parts++
+			number, _ := strconv.Atoi(match[5])
+			last.parts = number + 1 // An interrupted delete leaves only the later ones.
 		}
 	}
 	slices.SortStableFunc(x, func(a, b entry) int { return a.at.Compare(b.at) })
@@ -180,10 +182,11 @@ func (x index) describeGaps() string {
 
 // expired returns what no restore to the cutoff or later needs, and the remains of uploads from before the newest base backup.
 func (x index) expired(cutoff time.Time) (entries []entry) {
-	var oldest entry // of the base backups that stay
-	for _, base := range x.in(baseFolder) {
-		if !base.at.After(cutoff) {
-			oldest = base
+	// The oldest base backup that stays must lead to the present, which one of a former primary may not.
+	var oldest entry
+	for _, p := range slices.Backward(x.plansTo(x.newest(logFolder))) {
+		if !p.base.at.After(cutoff) {
+			oldest = p.base
 		}
 	}
 	var logFrom time.Time
