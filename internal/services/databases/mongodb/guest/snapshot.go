@@ -55,8 +55,9 @@ func (e *engine) clone(ctx context.Context) error {
 
 // cloneFiles leaves out what a locked server still changes. The new folder may be in the old one.
 func cloneFiles(ctx context.Context, from, to string) error {
-	const script = `mkdir "$2" && cd "$1" && find . -mindepth 1 -maxdepth 1 ! -samefile "$2" ! -name diagnostic.data ! -name _tmp ` +
-		`! -name 'watchdog_probe*' -exec cp --archive --reflink=always --target-directory="$2" {} +`
+	const script = `mkdir "$2" && cd "$1" && find . -ignore_readdir_race ` +
+		`\( -name diagnostic.data -o -name _tmp -o -name 'watchdog_probe*' -o -samefile "$2" \) -prune ` +
+		`-o -type f -exec cp --archive --parents --reflink=always --target-directory="$2" {} +`
 	_, err := account.Run(ctx, "sh", "-c", script, "-", from, to)
 	return err
 }
