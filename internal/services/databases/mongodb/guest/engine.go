@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"regexp"
 	"sync"
 	"sync/atomic"
@@ -44,8 +45,9 @@ type engine struct {
 
 	serverMu   sync.Mutex // admits one that starts or stops the server.
 	snapshotMu sync.Mutex
-	isUnlocked atomic.Bool // The server has confirmed that no snapshot pauses its writes.
-	last       sight       // Only Inspect uses it.
+	isUnlocked atomic.Bool                 // The server has confirmed that no snapshot pauses its writes.
+	spec       atomic.Pointer[member.Spec] // of the last Configure
+	last       sight                       // Only Inspect uses it.
 
 	mu          sync.Mutex
 	client      *mongo.Client // nil before the first Configure
@@ -95,7 +97,11 @@ func configuration(s *member.Spec) string {
 	set["enableLocalhostAuthBypass"] = false
 	set["indexBuildMinAvailableDiskSpaceMB"] = 100         // The default is half of the smallest volume.
 	set["shutdownTimeoutMillisForSignaledShutdown"] = 1000 // The endpoint has moved by then.
-	text, _ := json.Marshal(object{                        // Its values always encode.
+	set["rollbackTimeLimitSecs"] = math.MaxInt32           // By default, a former primary crashes for good if its last writes span a day.
+	if !s.IsSingle() {
+		set["watchdogPeriodSeconds"] = 60 // A primary whose volume hangs would go on answering heartbeats. This is the minimum.
+	}
+	text, _ := json.Marshal(object{ // Its values always encode.
 		"net": object{
 			"bindIp":           "0.0.0.0",
 			"port":             mongodb.Port,
@@ -118,6 +124,7 @@ func configuration(s *member.Spec) string {
 
 // Configure implements member.Engine.
 func (e *engine) Configure(ctx context.Context, s *member.Spec) error {
+	e.spec.Store(s)
 	err := errors.Join(account.WriteFile(keyFile, key(s)), account.WriteFile(configFile, configuration(s)))
 	if err := cmp.Or(err, e.connect(s)); err != nil {
 		return err
