@@ -51,6 +51,7 @@ const (
 // standing is what a member knows of the lease. Its times are monotonic.
 type standing struct {
 	// isFree says that the other member serves no client, and isHeld that this one has had the lease since heldAt.
+	// A standby reads too seldom to know the former.
 	isFree, isHeld bool
 	heldAt         time.Duration
 	// answeredAt is when Ceph last answered, and settledAt when it also had no write of the member left to do.
@@ -65,8 +66,9 @@ type lease struct {
 	ledger ledger
 	holder string // differs for each start of the agent
 
-	aim     aim
-	backing nfs.Backing
+	aim      aim
+	backing  nfs.Backing
+	isActive bool
 	// seen is nil unless the last call has succeeded. changedAt is when the member first saw its version.
 	seen               *claim
 	changedAt, triedAt time.Duration
@@ -88,6 +90,12 @@ func (l *lease) note(s standing) {
 }
 
 func (l *lease) step(ctx context.Context, wanted aim, want desiredState, hasClients bool) {
+	if l.isActive && !want.isActive {
+		known := l.standing()
+		known.isFree = false
+		l.note(known)
+	}
+	l.isActive = want.isActive
 	if wanted != hold && l.aim == hold && l.seen != nil && l.seen.Holder == l.holder { // This spares the other member the wait.
 		l.swap(ctx, &claim{Version: l.seen.Version})
 	}
@@ -149,7 +157,8 @@ func (l *lease) swap(ctx context.Context, next *claim) {
 	if isOwn && !known.isHeld {
 		known.heldAt = now
 	}
-	known.isHeld, known.isFree = isOwn, isOwn || !got.HasClients || l.triedAt-l.changedAt >= leaseFor
+	isUnused := !got.HasClients || l.triedAt-l.changedAt >= leaseFor
+	known.isHeld, known.isFree = isOwn, isOwn || isUnused && l.isActive
 	l.seen, known.answeredAt = &got, now
 	l.note(known)
 }

@@ -168,6 +168,22 @@ func TestGatewaysThatCannotReachEachOtherDoNotTakeTurns(t *testing.T) {
 	}
 }
 
+// Announcing the address for a moment is enough to draw the clients away.
+func TestAStandbyTakesNoAddressOnItsOldKnowledgeOfTheLease(t *testing.T) {
+	s := &stage{t: t}
+	first, second := s.add("m1", active), s.add("m2", desiredState{})
+	s.expect("without clients", 2*readIdleEvery+time.Second, serving, stopped)
+	first.setClient(true)
+	s.expect("with a new client", time.Second, serving, stopped)
+	first.want, second.want = alone, alone
+	for range 10 {
+		if second.observe().IsLeader {
+			t.Fatal("the former standby takes the address from a gateway that serves")
+		}
+		s.expect("in a split pair", stepEvery, serving, stopped)
+	}
+}
+
 // The probe notices neither.
 func TestAGatewayReportsAFullPoolAndUnreachableOSDs(t *testing.T) {
 	s := &stage{t: t}
