@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,17 +22,33 @@ import (
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
-func TestMySQLOnARealGuest(t *testing.T) { survivesAPowerCut(t, mysql.Engine(), mysqltest.Connect) }
+const createOnSmallest = "--subnet db --flavor smallest --members 1 --storage-gib 3 --no-backups --wait-timeout 15m"
+
+func TestMySQLOnARealGuest(t *testing.T) {
+	g := startEngineHost(t, mysql.Engine())
+	g.survivesAPowerCut(t, g.createSmallest(t, mysql.Engine()), mysqltest.Connect)
+}
 
 func TestMongoDBOnARealGuest(t *testing.T) {
 	mongodbtest.SupplyMongod(t)
-	survivesAPowerCut(t, mongodb.Engine(), mongodbtest.Connect)
+	g := startEngineHost(t, mongodb.Engine())
+	_, _, stderr := hcpctlAs(t, g.w, g.w.Ready.Token, strings.Fields("database create old --engine mongodb "+createOnSmallest)...)
+	if !strings.Contains(stderr, "needs a CPU with AVX") {
+		t.Fatalf("on QEMU's default CPU, the create says: %s", stderr)
+	}
+	g.hcpctl(t, g.w.Ready.OpsToken, "cluster update local-libvirt --option cpu_model=maximum")
+	g.survivesAPowerCut(t, g.createSmallest(t, mongodb.Engine()), mongodbtest.Connect)
 }
 
-// survivesAPowerCut boots an engine's image with its minimum memory. The cut loses the page cache, which no test in namespaces can.
-func survivesAPowerCut(t *testing.T, engine contract.Engine, connect membertest.Connect) {
+// startEngineHost has a flavor with the engine's minimum memory.
+func startEngineHost(t *testing.T, engine contract.Engine) *databaseGuest {
 	g := &databaseGuest{serviceHost: startServiceHost(t, engine.Name)}
-	login := g.createSmallest(t, engine)
+	g.hcpctl(t, g.w.Ready.OpsToken, "flavor create smallest --vcpus 1 --disk-gib 10 --memory-mib", fmt.Sprint(engine.MinMemoryMiB))
+	return g
+}
+
+// survivesAPowerCut loses the guest's page cache, which no test in namespaces can.
+func (g *databaseGuest) survivesAPowerCut(t *testing.T, login membertest.Login, connect membertest.Connect) {
 	session := func(what string, work func(membertest.Client, context.Context) error) {
 		t.Helper()
 		harness.Eventually(t, databaseGuestWithin, what, func() string {
@@ -74,11 +91,7 @@ func (g *databaseGuest) createSmallest(t *testing.T, engine contract.Engine) mem
 	login := membertest.Login{User: contract.Admin, Password: rand.Text(), Dial: g.client.Dial}
 	passwordFile := filepath.Join(t.TempDir(), "password")
 	ok(t, os.WriteFile(passwordFile, []byte(login.Password), 0o600))
-	ops := g.w.Ready.OpsToken
-	g.hcpctl(t, ops, "cluster update local-libvirt --option cpu_model=maximum") // MongoDB needs AVX.
-	g.hcpctl(t, ops, "flavor create smallest --vcpus 1 --disk-gib 10 --memory-mib", fmt.Sprint(engine.MinMemoryMiB))
-	g.hcpctl(t, g.w.Ready.Token, "database create orders --subnet db --flavor smallest --members 1 --storage-gib 3 --no-backups",
-		"--engine", engine.Name, "--password-file", passwordFile, "--wait-timeout", databaseGuestWithin.String())
+	g.hcpctl(t, g.w.Ready.Token, "database create orders "+createOnSmallest, "--engine", engine.Name, "--password-file", passwordFile)
 	var database struct {
 		Endpoint string
 		CA       string `json:"ca_certificate"`

@@ -125,6 +125,9 @@ func configuration(s *member.Spec) string {
 // Configure implements member.Engine.
 func (e *engine) Configure(ctx context.Context, s *member.Spec) error {
 	e.spec.Store(s)
+	if err := checkCPU(ctx); err != nil {
+		return err
+	}
 	err := errors.Join(account.WriteFile(keyFile, key(s)), account.WriteFile(configFile, configuration(s)))
 	if err := cmp.Or(err, e.connect(s)); err != nil {
 		return err

@@ -26,7 +26,7 @@ const offlineSocket, offlineLog = member.ConfigDir + "/offline.sock", member.Con
 // Recover implements archive.Source. It appends the log to the snapshot's oplog, and lets MongoDB's crash recovery apply that,
 // which is exact also for transactions, renames and index builds.
 func (e *engine) Recover(ctx context.Context, dir string, snapshot io.Reader, log iter.Seq[io.Reader], until time.Time) error {
-	if err := account.MakeDir(dir); err != nil {
+	if err := cmp.Or(checkCPU(ctx), account.MakeDir(dir)); err != nil {
 		return err
 	}
 	if err := account.Feed(ctx, snapshot, "tar", "--extract", "--directory="+dir); err != nil {
