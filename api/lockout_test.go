@@ -61,9 +61,14 @@ func TestNobodyTakesFromTheStronger(t *testing.T) {
 	t.Parallel()
 	w := kindWorld(t)
 	writes := []auth.Action{auth.BindingWrite, auth.UserWrite, auth.GroupWrite, auth.RoleWrite, auth.AccountWrite}
-	w.do("PUT", "/v1/ops/roles/desk", w.ops, map[string]any{"scope": "ops", "actions": writes})
+	makeRole := func(name string, actions ...auth.Action) {
+		if r := w.do("PUT", "/v1/ops/roles/"+name, w.ops, map[string]any{"scope": "ops", "actions": actions}); r.status != 200 {
+			t.Fatalf("the role %s is answered with %d: %s", name, r.status, r.body)
+		}
+	}
+	makeRole("desk", writes...)
 	w.bindMade("weak", "desk")
-	w.do("PUT", "/v1/ops/roles/keeper", w.ops, `{"scope":"ops","actions":["ops.cluster.credentials"]}`)
+	makeRole("keeper", "ops.cluster.credentials")
 	w.bindMade("keith", "keeper")
 	w.do("PUT", "/v1/ops/groups/admins", w.ops, `{"members":["gina","sa:member"]}`)
 	w.bind("group:admins", auth.InfraAdmin, "", "")

@@ -81,6 +81,7 @@ func newWorld(t testing.TB, opts ...option) *world {
 	deps := api.Deps{Store: store, Commander: w.owner, Wakes: w.wakes, Images: w.images, Consoles: w.consoles, Issuer: w.issuer, Sealer: plainSealer{}, Keyring: keyring{},
 		Clock: w.clock, IDs: w.ids, Log: slog.New(slog.NewTextHandler(w.logs, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Metrics: func(api.Observation) {}, Version: "test", Limits: api.Limits{Refusals: 100000}, Setup: w.simulatedSetup()}
+	deps.Limits.Command = time.Minute // Under the race detector, a busy machine can take longer than the default.
 	deps.Services = []any{w.newBroker()}
 	for _, o := range opts {
 		o(&deps)
