@@ -12,8 +12,9 @@ const maxRecent = 4096
 
 // recent remembers what the store said, for AccessTTL at most.
 type recent[T any] struct {
-	mu    sync.Mutex
-	known map[string]aged[T]
+	mu      sync.Mutex
+	known   map[string]aged[T]
+	forgets uint64
 }
 
 type aged[T any] struct {
@@ -26,6 +27,7 @@ type aged[T any] struct {
 func (r *recent[T]) get(key string, now time.Time, read func() (T, error)) (T, error) {
 	r.mu.Lock()
 	k, has := r.known[key]
+	forgets := r.forgets
 	r.mu.Unlock()
 	if has && now.Before(k.until) && !clock.IsFuture(k.until, now.Add(AccessTTL)) {
 		return k.value, nil
@@ -36,6 +38,9 @@ func (r *recent[T]) get(key string, now time.Time, read func() (T, error)) (T, e
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.forgets != forgets { // The read may have missed that change.
+		return value, nil
+	}
 	if r.known == nil {
 		r.known = map[string]aged[T]{}
 	}
@@ -54,4 +59,5 @@ func (r *recent[T]) forget() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	clear(r.known)
+	r.forgets++
 }
