@@ -81,7 +81,8 @@ func (r *role) tendArchive(st state) findings {
 	f.isBehind = now.Sub(c.since) > 3*ArchiveEvery && now.Sub(f.RestorableUntil) > 3*ArchiveEvery
 	// A backup expires only after a later one has been verified, so a short retention needs more trials.
 	retention := time.Duration(st.spec.Backups.RetentionDays) * 24 * time.Hour
-	if f.VerifyErr != nil || now.Sub(f.VerifiedAt).Abs() >= min(VerifyEvery, max(retention, BackupEvery)) {
+	isDue := f.VerifyErr != nil || now.Sub(f.VerifiedAt).Abs() >= min(VerifyEvery, max(retention, BackupEvery))
+	if isDue && !f.IsVerifying { // A verification can add a backup, which changes the name of the chore.
 		_ = run(fmt.Sprint("verify ", f.LastBackupAt, f.VerifiedAt), time.Hour, func() error { return r.verify(c) }) // See VerifyErr.
 	}
 	if st.isCurrent() && now.Sub(f.ExpiredAt).Abs() >= time.Hour { // An older document may have a shorter retention.
@@ -158,6 +159,5 @@ func (r *role) verify(c *custody) error {
 	if err := c.Verify(c.ctx, trial, scratchDir); err != nil {
 		return err
 	}
-	r.update(func(st *state) { st.damage = nil })
-	return nil
+	return r.noteDamage("")
 }

@@ -21,8 +21,13 @@ const (
 	HomeDir = agent.DataDir + "/database"
 	// DataDir has the server's data. The role creates it only by a restore, on the first member and before the first Configure.
 	DataDir = HomeDir + "/data"
+	// SnapshotDir is for an engine's clone of DataDir. The role removes one that an interrupted backup has left, because
+	// it would keep every block that the server changes.
+	SnapshotDir = HomeDir + "/snapshot"
 	// scratchDir is where Recover works.
 	scratchDir = HomeDir + "/scratch"
+	// damageFile has what a restore has found, until a verification passes.
+	damageFile = HomeDir + "/damage"
 )
 
 // ErrOutdated is what Reconcile returns if the database has seen a newer document.

@@ -86,9 +86,9 @@ func (st state) conditions() (all []protocol.Condition) {
 			Type: "change_failed", Reason: "server_error", Message: "a user or setting is not in force: " + st.reconcileErr.Error(),
 		})
 	}
-	if st.damage != nil {
+	if st.damage != "" {
 		all = append(all, protocol.Condition{
-			Type: "data_damaged", Reason: "restored_with_damage", Message: "no backup was sound, and " + st.damage.Error(),
+			Type: "data_damaged", Reason: "restored_with_damage", Message: "no backup was sound, and " + st.damage,
 		})
 	}
 	return all

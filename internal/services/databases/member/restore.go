@@ -40,9 +40,24 @@ func (r *role) restore(ctx context.Context, s *Spec) error {
 	if err != nil && !errors.Is(err, archive.ErrUnsound) {
 		return cmp.Or(os.RemoveAll(scratchDir), err)
 	}
-	r.update(func(st *state) { st.damage = err })
+	var damage string
+	if err != nil {
+		damage = err.Error()
+	}
+	if err := r.noteDamage(damage); err != nil {
+		return err
+	}
 	syscall.Sync()
 	return os.Rename(scratchDir, DataDir)
+}
+
+// noteDamage keeps what a restore has found on the volume, so that it outlasts the agent. An empty text clears it.
+func (r *role) noteDamage(damage string) error {
+	r.update(func(st *state) { st.damage = damage })
+	if damage == "" {
+		return os.RemoveAll(damageFile)
+	}
+	return r.Account.WriteFile(damageFile, damage)
 }
 
 // spaceBound rejects a recovery that fills the volume, which one from an older backup would do too.

@@ -48,7 +48,7 @@ type state struct {
 	reconcileErr   error
 
 	restoring *archive.Archive
-	damage    error    // what the restore has found, until a verification passes
+	damage    string   // as in damageFile
 	custody   *custody // nil unless this is the primary of a database with backups
 }
 
@@ -93,7 +93,7 @@ func (r *role) accept(d protocol.Document) (*Spec, error) {
 	}
 	if previous := r.current().spec; previous != nil {
 		s.Machine = previous.Machine
-	} else if err := errors.Join(r.Account.MakeDir(ConfigDir), r.Account.MakeDir(HomeDir), os.RemoveAll(scratchDir)); err != nil {
+	} else if err := r.prepare(); err != nil {
 		return nil, err
 	}
 	s.Machine, err = Measure(s.Machine)
@@ -102,6 +102,16 @@ func (r *role) accept(d protocol.Document) (*Spec, error) {
 		r.update(func(st *state) { st.spec = s })
 	}
 	return s, err
+}
+
+// prepare runs before the first document is accepted.
+func (r *role) prepare() error {
+	damage, err := os.ReadFile(damageFile)
+	if errors.Is(err, os.ErrNotExist) {
+		err = nil
+	}
+	r.update(func(st *state) { st.damage = string(damage) })
+	return errors.Join(err, r.Account.MakeDir(ConfigDir), r.Account.MakeDir(HomeDir), os.RemoveAll(scratchDir), os.RemoveAll(SnapshotDir))
 }
 
 // remeasure follows the volume, which fills and grows without a new document.

@@ -74,8 +74,8 @@ type Summary struct {
 
 // Activity is what one primary has done, which no listing shows.
 type Activity struct {
-	IsBackingUp bool
-	ExpiredAt   time.Time
+	IsBackingUp, IsVerifying bool
+	ExpiredAt                time.Time
 	// VerifyErr is that of the last verification that has ended.
 	VerifyErr error
 }
@@ -212,6 +212,10 @@ func (a *Archive) writeSegment(ctx context.Context, at time.Time, after, until s
 func (a *Archive) BackUp(ctx context.Context, maxAge time.Duration) error {
 	a.baseMu.Lock()
 	defer a.baseMu.Unlock()
+	return a.backUp(ctx, maxAge)
+}
+
+func (a *Archive) backUp(ctx context.Context, maxAge time.Duration) error {
 	anchor, err := a.flush(ctx)
 	if last := a.Summary().LastBackupAt; err != nil || !last.IsZero() && a.Clock.Now().Sub(last).Abs() < maxAge {
 		return err

@@ -23,7 +23,9 @@ func (a *Archive) Restore(ctx context.Context, dir string, until time.Time) erro
 	plans, err := a.entries().plans(until)
 	var unsound []plan
 	var crash error
-	for _, p := range plans { // An older backup leads to the same data.
+	// An older backup leads to the same data. A crash may not recur, so its backup gets a second attempt.
+	for i, firstAttempts := 0, len(plans); i < len(plans); i++ {
+		p := plans[i]
 		err = a.recover(ctx, dir, p, until)
 		_, hasCrashed := errors.AsType[engineFailure](err)
 		switch {
@@ -31,6 +33,9 @@ func (a *Archive) Restore(ctx context.Context, dir string, until time.Time) erro
 			unsound = append(unsound, p)
 		case hasCrashed:
 			crash = cmp.Or(crash, err)
+			if i < firstAttempts {
+				plans = append(plans, p)
+			}
 		case !errors.Is(err, errDamaged):
 			return explain(err)
 		}
@@ -87,15 +92,16 @@ func (a *Archive) recover(ctx context.Context, dir string, p plan, until time.Ti
 	return cmp.Or(snapshot.err, logErr, err)
 }
 
-// ErrNoRoom ends a trial restore, in place of which Verify reads the files and checks their source.
+// ErrNoRoom ends a trial restore, in place of which Verify reads the files, checks their source and backs it up.
 var ErrNoRoom = errors.New("a second copy of the data does not fit on the volume")
 
 // Verify restores the end of the archive into dir, which it removes again. The context of that trial may end with ErrNoRoom.
 func (a *Archive) Verify(ctx, trial context.Context, dir string) error {
 	a.baseMu.Lock()
 	defer a.baseMu.Unlock()
+	a.note(func(s *Activity) { s.IsVerifying = true })
 	err := a.verify(ctx, trial, dir)
-	a.note(func(s *Activity) { s.VerifyErr = err })
+	a.note(func(s *Activity) { s.IsVerifying, s.VerifyErr = false, err })
 	return err
 }
 
@@ -124,12 +130,16 @@ func (a *Archive) verify(ctx, trial context.Context, dir string) error {
 	return err
 }
 
-// checkInPlace proves that the files are as they were written, and that the data from which they were made is sound.
+// checkInPlace proves that the files are as they were written, and that the primary's data is sound. It then backs that up,
+// because the last backup may have damage that a repair or a switchover has since removed.
 func (a *Archive) checkInPlace(ctx context.Context, p plan) error {
 	for _, e := range append([]entry{p.base}, p.log...) {
 		if err := a.read(ctx, e).drain(); err != nil {
 			return err
 		}
 	}
-	return a.Source.Check(ctx)
+	if err := a.Source.Check(ctx); err != nil {
+		return err
+	}
+	return a.backUp(ctx, 0)
 }

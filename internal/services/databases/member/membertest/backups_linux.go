@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/dev/cephtest"
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/databases/member"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent/agenttest"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 )
@@ -23,6 +24,8 @@ type ObjectStore struct {
 	cephtest.Gateway
 	// Failing is a part of the paths whose connections are cut.
 	Failing atomic.Pointer[string]
+	// The next request for a base backup gets no answer.
+	stallsBackup atomic.Bool
 }
 
 // NewObjectStore has one user.
@@ -42,6 +45,10 @@ func (s *ObjectStore) Serve(t *testing.T, lab *agenttest.Lab) *protocol.ObjectSt
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if part := s.Failing.Load(); part != nil && strings.Contains(r.URL.Path, *part) {
 			panic(http.ErrAbortHandler)
+		}
+		if strings.Contains(r.URL.Path, "/base/") && s.stallsBackup.CompareAndSwap(true, false) {
+			<-t.Context().Done()
+			return
 		}
 		proxy.ServeHTTP(w, r)
 	})
@@ -79,8 +86,8 @@ func (g *Group) betweenWrites() moment {
 	return at
 }
 
-// Backups takes a base backup under load, fails over while the object storage is down, and restores to two times and to the end.
-// change does more to the source between the backup and the end, and check looks for that in the last copy.
+// Backups takes a base backup under load, fails over during the next while the object storage is down, and restores to two times
+// and to the end. change does more to the source between the backup and the end, and check looks for that in the last copy.
 func Backups(t *testing.T, engine contract.Engine, connect Connect, change, check func(*Group)) {
 	source, store := NewGroup(t, engine, connect, 3), NewObjectStore(t, cephtest.Start(t))
 	repository := store.NewRepository(t, "source")
@@ -96,6 +103,12 @@ func Backups(t *testing.T, engine contract.Engine, connect Connect, change, chec
 	early := source.betweenWrites()
 	change(source)
 
+	store.stallsBackup.Store(true)
+	source.Config.Tasks = []contract.Task{{ID: "interrupted", Type: contract.TaskBackup}}
+	source.Send(source.Members...)
+	source.Eventually("the upload of a backup", func() bool { return !store.stallsBackup.Load() })
+	source.Config.Tasks = nil
+	source.Apply()
 	store.Failing.Store(new("/source"))
 	primary, _ := source.Primary()
 	source.AwaitCondition(primary, "backup_failed", true)
@@ -104,6 +117,7 @@ func Backups(t *testing.T, engine contract.Engine, connect Connect, change, chec
 	late := source.betweenWrites()
 	store.Failing.Store(nil)
 	source.Apply()
+	primary.Run("exec", "test", "!", "-e", member.SnapshotDir)
 	source.Do(contract.TaskArchive, "")
 	primary, _ = source.Primary()
 	if s := source.Status(primary); len(s.Backups) != 1 || s.VerifiedAt.IsZero() {
@@ -152,6 +166,7 @@ func Damage(g *Group, damage func(), object string) {
 			}
 		}
 		g.AwaitCondition(m, "backup_unverified", !isSound)
+		g.Eventually("the archive to have a mark only for a success", func() bool { return g.Status(m).VerifiedAt.IsZero() != isSound })
 	}
 	g.Do(contract.TaskRestart, m.Name) // This writes all pages.
 	g.Do(contract.TaskBackup, "")

@@ -13,26 +13,33 @@ import (
 )
 
 // cloneDir shares its blocks with the data until the server changes them.
-const cloneDir = member.HomeDir + "/snapshot"
+const cloneDir = member.SnapshotDir
 
 // Snapshot implements archive.Source. It is a tar file of the data. Writes wait only while the files are cloned.
 func (e *engine) Snapshot(ctx context.Context, store func(io.Reader) error) error {
+	before, err := commit(ctx, e.server())
+	if err != nil {
+		return err
+	}
+	return e.withClone(ctx, func() error {
+		after, err := commit(ctx, e.server())
+		if err != nil || after.Term != before.Term {
+			return cmp.Or(err, errors.New("there was an election during the backup"))
+		}
+		return account.Stream(ctx, store, "tar", "--create", "--directory="+cloneDir,
+			"--exclude=./rollback", "--exclude=WiredTigerPreplog.*", ".")
+	})
+}
+
+// withClone runs work while cloneDir has the data, in blocks that it shares with the server.
+func (e *engine) withClone(ctx context.Context, work func() error) error {
 	e.snapshotMu.Lock()
 	defer e.snapshotMu.Unlock()
 	defer func() { _ = os.RemoveAll(cloneDir) }() // So does the next one.
-	before, err := commit(ctx, e.server())
-	if err := cmp.Or(err, os.RemoveAll(cloneDir)); err != nil {
+	if err := cmp.Or(os.RemoveAll(cloneDir), e.clone(ctx)); err != nil {
 		return err
 	}
-	if err := e.clone(ctx); err != nil {
-		return err
-	}
-	after, err := commit(ctx, e.server())
-	if err != nil || after.Term != before.Term {
-		return cmp.Or(err, errors.New("there was an election during the backup"))
-	}
-	return account.Stream(ctx, store, "tar", "--create", "--directory="+cloneDir,
-		"--exclude=./rollback", "--exclude=WiredTigerPreplog.*", ".")
+	return work()
 }
 
 func (e *engine) clone(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -30,7 +29,7 @@ const (
 	snapshotUnit, etcdUnit                         = "hcp-mysql-snapshot", "hcp-etcd"
 
 	imageDir                 = "/usr/lib/hcp-mysql"
-	tmpDir, snapshotDir      = member.HomeDir + "/tmp", member.HomeDir + "/snapshot"
+	tmpDir, snapshotDir      = member.HomeDir + "/tmp", member.SnapshotDir
 	serverSocket, gateSocket = "/run/mysqld/mysql.sock", "/run/vtgate/vtgate.sock"
 	serverPort, peerUser     = "3307", "vt_repl"
 	tabletPort               = "16100"
@@ -91,11 +90,6 @@ func inProgress(reason, message string) error {
 func (e *engine) Configure(ctx context.Context, s *member.Spec) error {
 	if err := writeFiles(s); err != nil {
 		return err
-	}
-	if e.current().spec == nil { // The last agent may have ended during a backup.
-		if err := os.RemoveAll(snapshotDir); err != nil {
-			return err
-		}
 	}
 	e.update(func(v *view) { v.spec = s })
 	if err := e.startEtcd(ctx, s); err != nil {

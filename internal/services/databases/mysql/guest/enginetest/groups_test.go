@@ -67,4 +67,21 @@ func TestATrialRestoreFindsADamagedPage(t *testing.T) {
 	membertest.Damage(g, func() {
 		g.Members[0].Run("exec", "sh", "-c", "echo damage | dd of=/srv/data/database/data/app/cold.ibd bs=1 seek=330000 conv=notrunc,fsync")
 	}, "app/cold.ibd")
+
+	// A new archive has only a damaged backup.
+	repository := store.NewRepository(t, "damaged")
+	g.Config.Backups = &contract.Backups{Repository: repository, RetentionDays: 7}
+	g.Apply()
+	g.Do(contract.TaskArchive, "")
+	g.Members[0].Run("power-off")
+	restored := membertest.NewGroup(t, mysql.Engine(), Connect, 1)
+	restored.Store, restored.Config.Restore = store.Serve(t, restored.Lab), &contract.Restore{Repository: repository}
+	restored.Acknowledged = g.Acknowledged
+	restored.Create()
+	m := restored.Members[0]
+	restored.AwaitCondition(m, "data_damaged", true)
+	restored.Replace(m, m.Volume)
+	restored.Apply()
+	restored.AwaitCondition(m, "data_damaged", true)
+	restored.CheckLedger()
 }
