@@ -51,6 +51,7 @@ type engine struct {
 	serverMu, gateMu sync.Mutex              // Each admits one that starts or stops the unit.
 	hasStaleSessions bool                    // only Reconcile uses it
 	blockingSince    map[int64]time.Duration // only endBlockers uses it
+	reprieves        reprieves               // only reviewLosses uses it
 
 	mu   sync.Mutex
 	view view
@@ -59,7 +60,7 @@ type engine struct {
 // New returns the role, which does nothing until its first document.
 func New(dial agent.Dial, clk clock.Clock, log *slog.Logger) agent.Role {
 	e := &engine{
-		dial: dial, clk: clk, log: log,
+		dial: dial, clk: clk, log: log, reprieves: reprieves{},
 		chores: member.NewChores(clk, log),
 		db:     open("unix", serverSocket, "root", withoutTimeLimit),
 		local:  &http.Client{Transport: &http.Transport{DialContext: dial}},

@@ -136,6 +136,21 @@ func (p period) describe(dir string, until time.Time) string {
 		p.count, format(p.first), format(p.last), dir, format(until))
 }
 
+// reprieves has, for each folder of lossesDir, the monotonic time before which it stays, whatever the date.
+type reprieves map[string]time.Duration
+
+// hasExpired ignores a clock that jumps ahead. If the agent starts with such a clock, the operator has a day to correct it.
+func (r reprieves) hasExpired(dir string, age, now time.Duration) bool {
+	if _, isKnown := r[dir]; !isKnown {
+		r[dir] = now + min(max(lossRetention-age, 24*time.Hour), lossRetention)
+	}
+	if age <= lossRetention || now < r[dir] {
+		return false
+	}
+	delete(r, dir)
+	return true
+}
+
 // reviewLosses removes those that have expired, and finds the newest note.
 func (e *engine) reviewLosses(context.Context) error {
 	dirs, _ := filepath.Glob(lossesDir + "/*") // The pattern is valid.
@@ -149,7 +164,7 @@ func (e *engine) reviewLosses(context.Context) error {
 			continue
 		}
 		text, _ := os.ReadFile(filepath.Join(dir, noteFile)) // Most have none.
-		if e.clk.Now().Sub(info.ModTime()) > lossRetention {
+		if e.reprieves.hasExpired(dir, e.clk.Now().Sub(info.ModTime()), e.clk.Mono()) {
 			errs = append(errs, os.RemoveAll(dir))
 		} else if len(text) > 0 && info.ModTime().After(newest) {
 			note, newest = string(text), info.ModTime()
