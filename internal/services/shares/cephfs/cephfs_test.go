@@ -102,8 +102,8 @@ func TestOnCeph(t *testing.T) {
 	if names, err := s.Snapshots(ctx, "one"); !slices.Equal(names, []string{"monday"}) {
 		t.Errorf("the snapshots are %v: %v", names, err)
 	}
-	if err := s.Remove(ctx, "one"); err == nil {
-		t.Error("a volume was removed with its snapshot")
+	if err := s.Remove(ctx, "one"); err == nil || hcp.AsError(err).Reason != "has_snapshots" {
+		t.Errorf("the removal of a volume with a snapshot: %v", err)
 	}
 	twice(t, func() error { return s.RemoveSnapshot(ctx, "one", "monday") })
 	lab.Exec(t, "rados", "--pool", first.Pool, "--namespace", first.Namespace, "create", "node0_recov")

@@ -73,7 +73,11 @@ func (s storage) Remove(ctx context.Context, volume string) error {
 			return err
 		}
 	}
-	return unless(s.subvolume(ctx, nil, "rm", volume))
+	err = s.subvolume(ctx, nil, "rm", volume)
+	if says(err, "ENOTEMPTY") {
+		return filestore.HasSnapshots()
+	}
+	return unless(err)
 }
 
 func userOf(volume string) string { return "hcp-" + volume }

@@ -73,3 +73,9 @@ func BelowUsage() error {
 	return hcp.Errorf(hcp.CodeConflict, "size_below_usage", "the share holds more than size_gib").
 		WithHint("delete files first, or choose a larger size_gib; hcpctl share usage shows how much it holds")
 }
+
+// HasSnapshots is the error for the removal of a volume that has snapshots.
+func HasSnapshots() error {
+	return hcp.Errorf(hcp.CodeConflict, "has_snapshots", "the share has snapshots").
+		WithHint("delete them first; hcpctl share-snapshot create --adopt makes one known to HCP")
+}

@@ -124,7 +124,7 @@ func (c connection) Resize(_ context.Context, name string, limitBytes int64) err
 func (c connection) Remove(_ context.Context, name string) error {
 	return c.do(func(s *Simulator) error {
 		if len(s.snapshotsOf(name)) > 0 {
-			return hcp.Errorf(hcp.CodeConflict, "has_snapshots", "the share has snapshots")
+			return HasSnapshots()
 		}
 		delete(s.volumes, name)
 		s.removed[name] = true
