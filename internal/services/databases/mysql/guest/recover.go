@@ -11,6 +11,8 @@ import (
 	"io"
 	"iter"
 	"os"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -21,7 +23,7 @@ import (
 // batchBytes bounds the space that a recovery needs for the log.
 const batchBytes = 256 * mib
 
-const relayFile = "relay.000001"
+const batchFile = "batch"
 
 // tableFull is MySQL's error for a full volume.
 const tableFull = 1114
@@ -62,7 +64,7 @@ func checkPages(ctx context.Context, dir string) error {
 	return err
 }
 
-// replay collects events in a relay log, and applies them in batches.
+// replay collects events in batches, and applies each as a relay log.
 type replay struct {
 	engine *engine
 	dir    string
@@ -103,8 +105,8 @@ func (r *replay) add(ctx context.Context, segment *bufio.Reader, until time.Time
 }
 
 func (r *replay) begin() (err error) {
-	path := r.dir + "/" + relayFile
-	if err := cmp.Or(account.WriteFile(path, binlogMagic), account.WriteFile(r.dir+"/relay.index", "./"+relayFile+"\n")); err != nil {
+	path := filepath.Join(r.dir, batchFile)
+	if err := account.WriteFile(path, binlogMagic); err != nil {
 		return err
 	}
 	r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
@@ -119,11 +121,15 @@ func (r *replay) apply(ctx context.Context, statements ...string) error {
 			return err
 		}
 	}
+	defer func() { _ = os.Remove(filepath.Join(r.dir, batchFile)) }() // One without a transaction is still there.
 	last := r.last
 	r.file, r.size, r.last = nil, 0, event{}
 	return r.engine.withServer(ctx, r.dir, func(ctx context.Context, db *sql.DB) error {
 		if last.kind == gtidEvent {
-			if err := r.engine.applyRelayLog(ctx, db, last); err != nil {
+			if err := r.startReplica(ctx, db); err != nil {
+				return err
+			}
+			if err := r.awaitApplied(ctx, db, last); err != nil {
 				return err
 			}
 		}
@@ -131,25 +137,38 @@ func (r *replay) apply(ctx context.Context, statements ...string) error {
 	})
 }
 
-func (e *engine) applyRelayLog(ctx context.Context, db *sql.DB, last event) error {
+// startReplica puts the batch in place only after MySQL has opened its relay log. MySQL would otherwise truncate it at the first
+// repeated XID, although those are unique only within one run of one server.
+func (r *replay) startReplica(ctx context.Context, db *sql.DB) error {
+	const relayFile = "relay.000001"
 	// MySQL demands a source, although it never connects to it.
-	err := execute(ctx, db, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive', RELAY_LOG_FILE = '"+relayFile+"', RELAY_LOG_POS = 4",
-		"START REPLICA SQL_THREAD")
+	err := execute(ctx, db, "RESET REPLICA ALL", "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'archive'", "FLUSH LOCAL RELAY LOGS")
 	if err != nil {
 		return err
 	}
-	return e.chores.Await(ctx, member.Forever, "the log to be applied", func() (bool, error) {
+	if err := os.Rename(filepath.Join(r.dir, batchFile), filepath.Join(r.dir, relayFile)); err != nil {
+		return err
+	}
+	return execute(ctx, db, "CHANGE REPLICATION SOURCE TO RELAY_LOG_FILE = '"+relayFile+"', RELAY_LOG_POS = 4", "START REPLICA SQL_THREAD")
+}
+
+func (r *replay) awaitApplied(ctx context.Context, db *sql.DB, last event) error {
+	return r.engine.chores.Await(ctx, member.Forever, "the log to be applied", func() (bool, error) {
 		status, err := queryRow(ctx, db, "SHOW REPLICA STATUS")
-		if err != nil {
+		switch {
+		case err != nil:
 			return false, err
-		}
-		if status.number("Last_SQL_Errno") == tableFull {
+		case status.number("Last_SQL_Errno") == tableFull:
 			return false, syscall.ENOSPC
-		}
-		if status["Replica_SQL_Running"] != "Yes" {
+		case status["Replica_SQL_Running"] != "Yes":
 			return false, fmt.Errorf("MySQL cannot apply the archived log: %s", status["Last_SQL_Error"])
+		case !strings.Contains(status["Replica_SQL_Running_State"], "has read all relay log"):
+			return false, nil
 		}
-		executed, err := parseGTIDs(status["Executed_Gtid_Set"])
-		return last.isIn(executed), err
+		executed, err := queryGTIDs(ctx, db, "gtid_executed")
+		if err == nil && !last.isIn(executed) {
+			err = errors.New("MySQL has left out the end of the archived log")
+		}
+		return true, err
 	})
 }

@@ -56,11 +56,41 @@ func TestBackups(t *testing.T) {
 	membertest.Backups(t, mysql.Engine(), Connect, change, check)
 }
 
-func TestATrialRestoreFindsADamagedPage(t *testing.T) {
+func createWithBackups(t *testing.T) (*membertest.Group, *membertest.ObjectStore) {
 	g, store := membertest.NewGroup(t, mysql.Engine(), Connect, 1), membertest.NewObjectStore(t, cephtest.Start(t))
 	g.Store = store.Serve(t, g.Lab)
 	g.Config.Backups = &contract.Backups{Repository: store.NewRepository(t, "source"), RetentionDays: 7}
 	g.Create()
+	return g, store
+}
+
+// restoreAll powers the only member off, and returns a copy that has every acknowledged commit.
+func restoreAll(g *membertest.Group, store *membertest.ObjectStore) *membertest.Group {
+	g.Do(contract.TaskArchive, "")
+	g.Members[0].Run("power-off")
+	restored := membertest.NewGroup(g.T, mysql.Engine(), Connect, 1)
+	restored.Store, restored.Config.Restore = store.Serve(g.T, restored.Lab), &contract.Restore{Repository: g.Config.Backups.Repository}
+	restored.Acknowledged = g.Acknowledged
+	restored.Create()
+	restored.CheckLedger()
+	return restored
+}
+
+// Each run of a server counts its XIDs from the start.
+func TestARestoreAppliesALogWithRepeatedXIDs(t *testing.T) {
+	g, store := createWithBackups(t)
+	g.Do(contract.TaskArchive, "")
+	for range 2 {
+		g.Do(contract.TaskRestart, g.Members[0].Name)
+		for range 20 {
+			g.Write()
+		}
+	}
+	restoreAll(g, store)
+}
+
+func TestATrialRestoreFindsADamagedPage(t *testing.T) {
+	g, store := createWithBackups(t)
 	for name, options := range map[string]string{"cold": "", "packed": "ROW_FORMAT = COMPRESSED", "sparse": "COMPRESSION = 'zlib'"} {
 		run(g, "CREATE TABLE "+name+" (n int PRIMARY KEY, text text) "+options, fill(name, "'text'"))
 	}
@@ -69,19 +99,12 @@ func TestATrialRestoreFindsADamagedPage(t *testing.T) {
 	}, "app/cold.ibd")
 
 	// A new archive has only a damaged backup.
-	repository := store.NewRepository(t, "damaged")
-	g.Config.Backups = &contract.Backups{Repository: repository, RetentionDays: 7}
+	g.Config.Backups = &contract.Backups{Repository: store.NewRepository(t, "damaged"), RetentionDays: 7}
 	g.Apply()
-	g.Do(contract.TaskArchive, "")
-	g.Members[0].Run("power-off")
-	restored := membertest.NewGroup(t, mysql.Engine(), Connect, 1)
-	restored.Store, restored.Config.Restore = store.Serve(t, restored.Lab), &contract.Restore{Repository: repository}
-	restored.Acknowledged = g.Acknowledged
-	restored.Create()
+	restored := restoreAll(g, store)
 	m := restored.Members[0]
 	restored.AwaitCondition(m, "data_damaged", true)
 	restored.Replace(m, m.Volume)
 	restored.Apply()
 	restored.AwaitCondition(m, "data_damaged", true)
-	restored.CheckLedger()
 }
