@@ -95,6 +95,11 @@ func (e *engine) openGate(ctx context.Context, g gate, secret string) error {
 	if err := errors.Join(account.WriteFile(gateEnvFile, variables), account.WriteFile(usersFile, string(text))); err != nil {
 		return err
 	}
+	if g.tabletType == primaryTablet && member.Systemctl(ctx, "is-active", gateUnit) != nil {
+		if err := e.endOrphans(ctx); err != nil {
+			return err
+		}
+	}
 	if err := member.Systemctl(ctx, "reload-or-restart", gateUnit); err != nil {
 		return err
 	}
@@ -108,6 +113,18 @@ func (e *engine) openGate(ctx context.Context, g gate, secret string) error {
 		defer cancel()
 		return execute(ctx, probe, "SELECT @@server_id") == nil, nil
 	})
+}
+
+// endOrphans restarts vttablet if a tenant has a lock although vtgate is stopped. vtgate does not always finish its rollbacks
+// before it exits, and vttablet would keep those transactions for an hour.
+func (e *engine) endOrphans(ctx context.Context) error {
+	lock, err := queryRow(ctx, e.db, `SELECT 1 FROM performance_schema.metadata_locks
+		JOIN performance_schema.threads ON thread_id = owner_thread_id WHERE processlist_user = 'vitess' LIMIT 1`)
+	if lock == nil {
+		return err
+	}
+	e.log.Warn("killing vttablet, because it has transactions without a client")
+	return member.Systemctl(ctx, "kill", "--signal=KILL", tabletUnit)
 }
 
 func losesUser(next logins) bool {

@@ -5,6 +5,7 @@ package enginetest
 import (
 	"context"
 	"database/sql"
+	"os"
 	"slices"
 	"strings"
 
@@ -80,7 +81,16 @@ func orphanedLocks(g *membertest.Group) {
 	g.Apply()
 	for _, end := range []func(){
 		func() { primary.Run("exec", "systemctl", "kill", "--signal=KILL", "hcp-vtgate") },
-		func() { delete(g.Config.Users, "bob") },
+		func() { // No rollback of vtgate arrives.
+			cut(primary, "ip saddr "+primary.Address+" tcp dport 16100 reject with tcp reset")
+			defer heal(primary)
+			delete(g.Config.Users, "bob")
+			g.Send(g.Members...)
+			g.Eventually("the user to be deleted", func() bool {
+				users, err := os.ReadFile(primary.Path("/run/hcp-database/users.json"))
+				return err == nil && !strings.Contains(string(users), "bob")
+			})
+		},
 	} {
 		hold(g, agenttest.PrimaryAddress, "BEGIN", "SELECT * FROM ledger FOR UPDATE")
 		end()
