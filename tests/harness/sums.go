@@ -159,7 +159,7 @@ func (w *World) checkMachines() {
 var (
 	secretRead       = regexp.MustCompile(`/secrets/[^/]+/value(\?|$)`)
 	keyUseWithoutRow = regexp.MustCompile(`/keys/[^/]+/(encrypt|rewrap|data-key|verify)$`)
-	messageSend      = regexp.MustCompile(`/queues/[^/]+/send$`)
+	messageFlow      = regexp.MustCompile(`/queues/[^/]+/(send|receive)$`)
 )
 
 // checkAudit: exactly one row of kind call for each mutation and each refused
@@ -186,7 +186,7 @@ func (w *World) checkAudit() {
 		switch {
 		case secretRead.MatchString(c.path):
 			want = 1
-		case (keyUseWithoutRow.MatchString(c.path) || messageSend.MatchString(c.path)) && c.status < 400:
+		case (keyUseWithoutRow.MatchString(c.path) || messageFlow.MatchString(c.path)) && c.status < 400:
 			want = 0
 		}
 		if len(got) != want {

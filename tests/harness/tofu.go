@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -25,6 +26,14 @@ func NeedTofu(t testing.TB) {
 		t.Fatal(missing)
 	}
 	t.Skip(missing)
+}
+
+// Tofu returns a command of OpenTofu that asks no questions. A later entry of env overrides an earlier one.
+func Tofu(dir string, env []string, args ...string) *exec.Cmd {
+	unattended := []string{"TF_CLI_ARGS=-no-color", "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1"}
+	cmd := exec.Command("tofu", args...)
+	cmd.Dir, cmd.Env = dir, slices.Concat(CleanEnv(), unattended, env)
+	return cmd
 }
 
 // PackageProvider packages the Terraform provider as a development version and unpacks it in dir. It returns a file

@@ -41,7 +41,7 @@ func newWorkspace(t *testing.T, env []string) *workspace {
 		t.Fatal(err)
 	}
 	ws := &workspace{t: t, dir: t.TempDir()}
-	ws.env = append([]string{"TF_CLI_CONFIG_FILE=" + config, "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1"}, env...)
+	ws.env = append([]string{"TF_CLI_CONFIG_FILE=" + config}, env...)
 	ws.writeFile("providers.tf", requiredProviders)
 	ws.run("init")
 	return ws
@@ -57,11 +57,7 @@ func (ws *workspace) writeFile(name, content string) {
 // write replaces the configuration.
 func (ws *workspace) write(hcl string) { ws.t.Helper(); ws.writeFile("main.tf", hcl) }
 
-func (ws *workspace) command(args ...string) *exec.Cmd {
-	cmd := exec.Command("tofu", args...)
-	cmd.Dir, cmd.Env = ws.dir, append(append(harness.CleanEnv(), "TF_CLI_ARGS=-no-color"), ws.env...)
-	return cmd
-}
+func (ws *workspace) command(args ...string) *exec.Cmd { return harness.Tofu(ws.dir, ws.env, args...) }
 
 // run fails the test unless OpenTofu succeeds.
 func (ws *workspace) run(args ...string) string {

@@ -45,6 +45,13 @@ func startCloud(t *testing.T, service string) *cloud {
 
 // startCloudWith adds to the environment of hcpd.
 func startCloudWith(t *testing.T, service string, env map[string]string) *cloud {
+	c := startEmptyCloud(t, service, env)
+	c.plugClient(t, !slices.Contains([]string{"postgres", "mysql", "mongodb"}, service)) // It is also a server.
+	return c
+}
+
+// startEmptyCloud leaves out the client and its subnet.
+func startEmptyCloud(t *testing.T, service string, env map[string]string) *cloud {
 	c, agents := &cloud{ovn: harness.OVNLab(t)}, harness.FreePort(t)
 	chassis := []*harness.Machine{c.ovn.Namespace(t, "chassis1"), c.ovn.Namespace(t, "chassis2")}
 	for _, host := range chassis {
@@ -56,7 +63,6 @@ func startCloudWith(t *testing.T, service string, env map[string]string) *cloud 
 	env["HCP_AGENTS__LISTEN"], env["HCP_LOG__LEVEL"] = agents, "warn"
 	c.World = harness.Start(t, harness.Options{SimURL: c.hypervisor.url, Env: env})
 	c.enableService(t, service)
-	c.plugClient(t, !slices.Contains([]string{"postgres", "mysql", "mongodb"}, service)) // It is also a server.
 	return c
 }
 
@@ -70,6 +76,17 @@ func (c *cloud) enableService(t *testing.T, service string) {
 	for _, image := range []string{firstImage, nextImage} {
 		c.operate(t, "PATCH", "/images/"+image, object{"orgs": []string{"operators"}})
 	}
+	c.operate(t, "POST", "/managed-services",
+		object{"name": service, "engine": service, "image": firstImage, "network": "services", "endpoints": []string{agentsEndpoint}})
+}
+
+// enable adds a service whose groups have a kind.
+func (c *cloud) enable(t *testing.T, service, kindName string) {
+	root, err := run(nil, scripts+"image.sh", "--root", service)
+	must(t, err)
+	c.hypervisor.mu.Lock()
+	c.hypervisor.otherRoots[kindName] = root
+	c.hypervisor.mu.Unlock()
 	c.operate(t, "POST", "/managed-services",
 		object{"name": service, "engine": service, "image": firstImage, "network": "services", "endpoints": []string{agentsEndpoint}})
 }

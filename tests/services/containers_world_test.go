@@ -75,17 +75,6 @@ func clientIn(m *harness.Machine) *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: m.Dial, MaxIdleConnsPerHost: 64}, Timeout: 2 * time.Minute}
 }
 
-// enable adds a service whose groups have a kind.
-func (a *apps) enable(t *testing.T, service, kindName string) {
-	root, err := run(nil, scripts+"image.sh", "--root", service)
-	must(t, err)
-	a.hypervisor.mu.Lock()
-	a.hypervisor.otherRoots[kindName] = root
-	a.hypervisor.mu.Unlock()
-	a.operate(t, "POST", "/managed-services",
-		object{"name": service, "engine": service, "image": firstImage, "network": "services", "endpoints": []string{agentsEndpoint}})
-}
-
 func (a *apps) enableEdge(t *testing.T) { a.enable(t, "edge", edge.KindLoadBalancer) }
 
 // collect takes the reports of the function in pythonFolder.

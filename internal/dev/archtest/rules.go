@@ -39,6 +39,7 @@ var imports = map[string][]string{
 	"internal/events/eventbus":      {"persistence", "transport", "api/v1"},
 	"internal/events/eventconsumer": {"persistence", "transport", "api/v1"},
 	"docs/examples":                 {},
+	"deploy/examples":               {"api/client", "api/v1"},
 	"internal/engine/graph":         {"persistence", "api/v1", "api/auth"},
 	"internal/engine/kind":          {"persistence", "api/v1"},
 	"internal/clients":              {"api/client", "api/v1"},
@@ -107,7 +108,7 @@ var vendors = map[string][]string{
 	"github.com/nats-io/":            {"transport", "docs/examples", "tests/chaos", "tests/e2e"},
 	"modernc.org/":                   {"persistence"},
 	"github.com/jackc/": {
-		"persistence", "tests/load", "tests/harness/patroni", "tests/services", "internal/services/databases/guest",
+		"persistence", "tests/load", "tests/harness/patroni", "tests/services", "internal/services/databases/guest", "deploy/examples",
 	},
 	"go.mongodb.org/":                    {"internal/services/databases/mongodb/guest"},
 	"github.com/pressly/goose":           {"persistence"},
