@@ -77,7 +77,7 @@ func (l *life) create(t *testing.T) {
 	l.awaitPage(t, "/", "Welcome")
 	must(t, l.order())
 
-	keys := strings.Fields(l.hcpctl(t, "storage-key create owner --bucket photos --jq '.access_key_id, .secret_access_key'"))
+	keys := strings.Fields(l.hcpctl(t, "storage-key create owner --bucket photos --jq '.resource | .access_key_id, .secret_access_key'"))
 	l.owner.key, l.owner.secret, l.bucket = keys[0], keys[1], l.hcpctl(t, "bucket get photos --jq .bucket_name")
 	l.sendPhoto(t, "PUT", "a teapot")
 	l.awaitPage(t, "/photos/teapot.txt", "a teapot")
