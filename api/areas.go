@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/api/internal/search"
 	"github.com/lotuscloud/hcp/api/internal/system"
 	"github.com/lotuscloud/hcp/api/internal/vms"
+	"github.com/lotuscloud/hcp/docs"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/rest/kinds"
 )
@@ -33,6 +34,7 @@ func (s *Server) buildAreas() []rest.Area {
 		images.Area(),
 		jobs.Area(s.rest),
 		kinds.Area(s.rest),
+		s.rest.ManualArea(docs.Files),
 		projects.Area(),
 		search.Area(),
 		s.system.Area(),

@@ -46,7 +46,8 @@ func New(openAPI []byte) (*Page, error) {
 		return nil, err
 	}
 	return &Page{HTML: b.Bytes(), ETag: `"` + digest(b.Bytes())[:16] + `"`,
-		Policy: "default-src 'none'; style-src 'sha256-" + digest([]byte(pageCSS)) + "'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"}, nil
+		Policy: "default-src 'none'; style-src 'sha256-" + digest([]byte(pageCSS)) + "'; " +
+			"base-uri 'none'; form-action 'self'; frame-ancestors 'none'"}, nil
 }
 
 func digest(b []byte) string {

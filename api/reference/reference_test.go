@@ -30,7 +30,7 @@ func TestThePageHasEveryCallAndLeadsNowhereElse(t *testing.T) {
 		}
 	}
 	for _, m := range regexp.MustCompile(`(?:href|src)="([^"]*)"`).FindAllStringSubmatch(html, -1) {
-		if anchor, isInside := strings.CutPrefix(m[1], "#"); m[1] != "openapi.json" && (!isInside || ids[anchor] == 0) {
+		if anchor, isInside := strings.CutPrefix(m[1], "#"); m[1] != "openapi.json" && m[1] != "docs/" && (!isInside || ids[anchor] == 0) {
 			t.Errorf("a link leads to %s", m[1])
 		}
 	}

@@ -134,6 +134,7 @@ To inject faults with hcpctl sim:
   export HCP_SIM=%[6]s
 
 API reference: %[1]s/docs
+Manual: %[1]s/docs/
 `, r.URL, strings.Join(slices.Sorted(maps.Keys(devImages())), ", "), r.Project, r.Token, r.OpsToken, r.SimURL)
 }
 

@@ -40,7 +40,8 @@ func (s *Server) ServeBrowser(r BrowserRoute) fiber.Handler {
 
 // mountPages adds the paths in descending order, which puts /ui/events before /ui/*.
 func (s *Server) mountPages(areas []Area) {
-	pages := map[string]fiber.Handler{"/docs": s.docs}
+	s.app.Get("/docs", s.docs) // It comes first, because /docs/* matches it too.
+	pages := map[string]fiber.Handler{}
 	for _, area := range areas {
 		maps.Copy(pages, area.Pages)
 	}

@@ -2,23 +2,20 @@ package docs
 
 import (
 	"bytes"
-	"fmt"
-	"html"
 	"regexp"
-	"strings"
-	"unicode"
 
 	"github.com/yuin/goldmark"
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/extension"
 	"github.com/yuin/goldmark/text"
-	"github.com/yuin/goldmark/util"
+
+	"github.com/lotuscloud/hcp/internal/manual"
 )
 
 // page holds the links of a Markdown file and the anchors that it defines.
 type page struct {
 	links   []link
-	anchors map[string]bool
+	anchors manual.Anchors
 }
 
 type link struct {
@@ -30,7 +27,7 @@ type link struct {
 var htmlAttribute = regexp.MustCompile(`\s(href|src|id|name)="([^"]*)"`)
 
 func parsePage(source []byte) page {
-	p := page{anchors: map[string]bool{}}
+	p := page{anchors: manual.Anchors{}}
 	root := goldmark.New(goldmark.WithExtensions(extension.GFM)).Parser().Parse(text.NewReader(source))
 	_ = ast.Walk(root, func(node ast.Node, entering bool) (ast.WalkStatus, error) {
 		if !entering {
@@ -38,7 +35,7 @@ func parsePage(source []byte) page {
 		}
 		switch n := node.(type) {
 		case *ast.Heading:
-			p.addHeading(plainText(n, source))
+			p.anchors.Add(manual.PlainText(n, source))
 		case *ast.Link:
 			p.links = append(p.links, link{string(n.Destination), lineAt(source, n.Pos())})
 		case *ast.Image:
@@ -53,15 +50,6 @@ func parsePage(source []byte) page {
 	return p
 }
 
-// addHeading numbers repeated headings as GitHub does: usage, usage-1, usage-2.
-func (p *page) addHeading(title string) {
-	anchor := slug(title)
-	for n := 1; p.anchors[anchor]; n++ {
-		anchor = fmt.Sprintf("%s-%d", slug(title), n)
-	}
-	p.anchors[anchor] = true
-}
-
 func (p *page) addHTML(source []byte, line int) {
 	for _, match := range htmlAttribute.FindAllStringSubmatch(string(source), -1) {
 		if match[1] == "id" || match[1] == "name" {
@@ -70,34 +58,6 @@ func (p *page) addHTML(source []byte, line int) {
 			p.links = append(p.links, link{match[2], line})
 		}
 	}
-}
-
-// slug applies GitHub's rules: lower case, a hyphen for each space, and no punctuation except - and _.
-func slug(title string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r == ' ':
-			return '-'
-		case r == '-' || unicode.In(r, unicode.Letter, unicode.Mark, unicode.Nd, unicode.Pc):
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, title)
-}
-
-// plainText returns the text of a node without its markup.
-func plainText(node ast.Node, source []byte) string {
-	if t, ok := node.(*ast.Text); ok {
-		if t.IsRaw() {
-			return string(t.Value(source))
-		}
-		return html.UnescapeString(string(util.UnescapePunctuations(t.Value(source))))
-	}
-	var b strings.Builder
-	for child := node.FirstChild(); child != nil; child = child.NextSibling() {
-		b.WriteString(plainText(child, source))
-	}
-	return b.String()
 }
 
 func lineAt(source []byte, offset int) int {

@@ -124,7 +124,13 @@ func (l *layout) inputFiles(ctx context.Context, s suite) (files, pages []string
 	testSources, testErr := goSources(ctx, l.root, tested, "-test")
 	programSources, programErr := goSources(ctx, l.root, built)
 	named, namedErr := gitFiles(ctx, l.root, append(paths, commonInputs...)...)
-	files = slices.Concat(testSources, programSources)
+	for _, file := range slices.Concat(testSources, programSources) {
+		if isServedPage(file) {
+			pages = append(pages, file)
+		} else {
+			files = append(files, file)
+		}
+	}
 	for _, file := range named {
 		if isCopiedPage(file) {
 			pages = append(pages, file)
@@ -134,6 +140,9 @@ func (l *layout) inputFiles(ctx context.Context, s suite) (files, pages []string
 	}
 	return s.withoutOtherDrivers(files), s.withoutOtherDrivers(pages), errors.Join(testErr, programErr, namedErr)
 }
+
+// isServedPage reports whether an embedded file is a part of the manual, which make test checks for every change.
+func isServedPage(file string) bool { return within(file, "docs") && path.Ext(file) != ".go" }
 
 // isCopiedPage reports whether a file is documentation that packages copy without reading it.
 func isCopiedPage(file string) bool {

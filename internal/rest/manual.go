@@ -1,0 +1,35 @@
+package rest
+
+import (
+	"errors"
+	"io/fs"
+	"sync"
+
+	"github.com/gofiber/fiber/v2"
+
+	"github.com/lotuscloud/hcp/internal/manual"
+)
+
+// ManualArea serves the manual in files below /docs/. It reads them on the first request.
+func (s *Server) ManualArea(files fs.FS) Area {
+	open := sync.OnceValues(func() (*manual.Manual, error) { return manual.New(files) })
+	serve := func(f *fiber.Ctx) error {
+		m, err := open()
+		if err != nil {
+			return err
+		}
+		var r manual.Response
+		if name := f.Params("*"); name == "search" {
+			r, err = m.Search(f.Query("q"))
+		} else {
+			r, err = m.Get(name)
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return fiber.ErrNotFound
+		} else if err != nil {
+			return err
+		}
+		return s.SendPage(f, r.Type, r.ETag, r.Policy, r.Content)
+	}
+	return Area{Pages: map[string]fiber.Handler{"/docs/*": serve}}
+}
