@@ -99,10 +99,8 @@ func (s *FormatSwitch) Sync(ctx context.Context, incarnation int64) error {
 	if err := s.update(ctx, func(inst *hcp.Installation) error { return s.enable(ctx, inst) }); err != nil {
 		return err
 	}
-	for f := range s.Installation().Formats {
-		if !before.FormatEnabled(f) {
-			s.deps.Log.Info("all nodes support a new format; it is now enabled", "format", string(f))
-		}
+	if enabled := slices.DeleteFunc(slices.Sorted(maps.Keys(s.Installation().Formats)), before.FormatEnabled); len(enabled) > 0 {
+		s.deps.Log.Info("all nodes support new formats; they are now enabled", "formats", enabled)
 	}
 	if store, ok := s.deps.Store.(formatUser); ok {
 		return store.UseFormats(ctx, s.Installation())

@@ -118,7 +118,7 @@ func (d *Driver) planDriveMove(ctx context.Context, m *machine, pool string) (*d
 		return nil, err
 	}
 	if boot, err := m.conf.diskToGrow(); err != nil || !slices.Contains(m.conf.ownedVolumes(), boot.volume) || !m.isOwnerOf(boot.volume) {
-		return nil, drivers.CannotMigrate(fmt.Errorf("VM %s has no boot disk that HCP owns; see disk-ownership.md", m.id))
+		return nil, drivers.CannotMigrate(fmt.Errorf("VM %s has no boot disk that HCP owns; see docs/operators/disk-ownership.md", m.id))
 	}
 	drives := m.migratingDrives(pool)
 	if len(drives) == 0 {

@@ -173,7 +173,7 @@ func (d *Driver) doubtAboutSwitch(ctx context.Context, m *machine, v driveMove, 
 		return nil, surelyNot(err)
 	}
 	return drivers.CannotMigrate(fmt.Errorf("task %s ended while it switched the drive %s of VM %s from %s to %s, so the guest "+
-		"may be writing to the copy; see proxmox-migration.md before you stop the VM",
+		"may be writing to the copy; see docs/operators/proxmox-migration.md before you stop the VM",
 		tasks[0].upid, v.key, m.id, v.source, target)), nil
 }
 

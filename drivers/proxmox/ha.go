@@ -113,7 +113,7 @@ func (m *machine) haBlockers(list []resource) (found []string) {
 			shared = append(shared, r.Storage)
 		case seedForm.MatchString(volume):
 			add("the cloud-init ISO is on the local storage %s (set the cluster option seed_storage to a shared storage, "+
-				"and move the ISO there as proxmox.md describes)", storageOf(volume))
+				"and move the ISO there as docs/operators/proxmox.md describes)", storageOf(volume))
 		case isDataVolume(volume):
 			add("volume %s is on the local storage %s (%s)", volumeName(volume, homeInName(volume)), storageOf(volume), migrateVolumeRemedy)
 		case m.isOwnerOf(volume):

@@ -11,7 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
 )
 
-// The limits, which docs/users/custom-events.md lists.
+// The limits, which docs/users/events.md#publish-your-own-events lists.
 const (
 	MaxSize       = 64 << 10 // CloudEvents requires intermediaries to forward this much.
 	MaxBatch      = 100

@@ -78,7 +78,7 @@ func Types() Catalog {
 		tenant(hcp.EventSpendingForecast, "The forecast for a month reached a forecast threshold of a budget.", "reason", "spending"),
 		tenant(hcp.EventUsageReported, "A usage interval was closed.", "usage"),
 		{Name: hcp.EventSubscriptionTest, Description: "A test notification. It is sent only to the subscription that is being tested.", Tenant: true, Transient: true},
-		tenant(hcp.EventCustom, "The project published a [custom event](users/custom-events.md). The star stands for its own type.", "custom"),
+		tenant(hcp.EventCustom, "The project published a [custom event](users/events.md#publish-your-own-events). The star stands for its own type.", "custom"),
 		operator(hcp.EventClusterUp, "A cluster is reachable again.", "reason"),
 		operator(hcp.EventClusterDown, "A cluster is unreachable.", "reason"),
 		operator(hcp.EventClusterChanged, "The settings or the condition of a cluster changed.", "reason"),

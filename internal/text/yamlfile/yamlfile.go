@@ -19,7 +19,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
-// The limits are documented in docs/users/input.md. The parser needs a few hundred times the size of a document in
+// The limits are documented in docs/reference/input-formats.md. The parser needs a few hundred times the size of a document in
 // memory, and aliases can multiply a small one without bound.
 const (
 	maxDocuments    = 100_000

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows docs/users/sqs-and-sns.md with the AWS CLI.
+# Follows docs/users/queues.md#use-sqs-and-sns-clients with the AWS CLI.
 set -euo pipefail
 trap 'echo "line $LINENO failed" >&2' ERR
 

@@ -1,5 +1,5 @@
 // Package vaultapi translates the HTTP protocol of HashiCorp Vault, for transit and KV version 2, into calls of HCP's API. It has no
-// state and decides no permissions. Start reading at Serve; docs/users/vault-tools.md has the mapping.
+// state and decides no permissions. Start reading at Serve; docs/reference/vault-api.md has the mapping.
 package vaultapi
 
 import (

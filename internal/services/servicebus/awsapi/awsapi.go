@@ -1,5 +1,5 @@
 // Package awsapi translates the protocols of Amazon SQS and SNS, in their Query and JSON forms, into calls of HCP's API. It has no
-// state and decides no permissions. Start reading at Serve; docs/users/sqs-and-sns.md has the mapping.
+// state and decides no permissions. Start reading at Serve; docs/reference/sqs-and-sns.md has the mapping.
 package awsapi
 
 import (
