@@ -72,6 +72,7 @@ func (c *cloud) addProviders(t *testing.T) {
 	}
 	c.operator(t, c.old, strings.Join([]string{
 		"hcpctl cluster update lab --option ovn_bridge=br-int",
+		"hcpctl zone update lab --cpu-ratio 4",
 		"hcpctl provider add ovn --driver ovn --endpoint " + c.ovn.Endpoint + options,
 		fmt.Sprintf("hcpctl ip-pool create public --cidr %s --gateway %s --range 203.0.113.10-203.0.113.99",
 			harness.PublicCIDR, harness.PublicGateway),
@@ -135,7 +136,7 @@ func (c *cloud) backUp(t *testing.T) (check func()) {
 			hcpctl backup verify nightly
 			hcpctl vm create reader --image guest --flavor small --network lan --user-data guest.sh
 			hcpctl volume create copy --from-backup nightly --near-vm reader
-			hcpctl volume attach copy --vm reader`)
+			hcpctl volume attach reader copy`)
 		equal(t, "the restored data", c.askVM(t, c.old, "reader").checksum, before.checksum)
 		c.tenant(t, c.old, "hcpctl vm delete reader --now --yes; hcpctl volume delete copy --yes; hcpctl backup delete nightly --yes")
 	}
