@@ -45,16 +45,14 @@ func deriveBucket(ctx context.Context, r netsync.Reader, id string) (backend.Obj
 	b := objectstore.Bucket{ID: o.ID, Name: o.Status.BucketName, Project: o.Project, QuotaBytes: o.Spec.QuotaBytes(),
 		IsPublic: o.Spec.Access == PublicRead, Versioning: o.Spec.Versioning,
 		IsNew: isFirst && !origin.IsAdopted, IsLeaving: !isWanted, IsAdopted: isFirst && origin.IsAdopted, TakesOver: isFirst && origin.TakesOver}
-	keys, err := r.ResourcesOfKind(ctx, o.Project, KindKey)
+	keys, err := netsync.All[KeySpec, KeyStatus](ctx, r, o.Project, KindKey)
 	if err != nil {
 		return nil, err
 	}
-	for _, row := range keys {
-		stored, isWanted, err := netsync.Decode[KeySpec, KeyStatus](ctx, r, row)
-		if err != nil {
-			return nil, err
-		}
-		if k := keyOf(stored); isWanted && k.Covers(id) {
+	for _, stored := range keys {
+		// A part, such as the key of an HTTP route, is in the system project. It reaches a tenant's bucket only by naming it.
+		k := keyOf(stored)
+		if k.Project == o.Project && k.Covers(id) || k.Project.IsSystem() && k.OnlyBucket == id {
 			b.Keys = append(b.Keys, k)
 		}
 	}
