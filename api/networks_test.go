@@ -81,8 +81,11 @@ func TestATenantCannotSeeOrUseANetworkOfServices(t *testing.T) {
 			t.Errorf("%s: an operator gets %d, and a tenant %d", ref, operator.status, tenant.status)
 		}
 	}
-	if r := w.do("GET", "/v1/projects/demo/networks", w.token, nil); strings.Contains(string(r.body), "agents") {
-		t.Errorf("the tenant lists %s", r.body)
+	for _, list := range []string{"networks", "resources", "graph", "graph?from=" + created.ID} {
+		r := w.do("GET", "/v1/projects/demo/"+list, w.token, nil)
+		if isFound := r.status == 200; strings.Contains(string(r.body), "agents") || isFound == strings.Contains(list, created.ID) {
+			t.Errorf("%s gives the tenant %d %s", list, r.status, r.body)
+		}
 	}
 	body := `{"name":"fresh","image":"debian","flavor":"small","networks":["agents"]}`
 	if r := w.do("POST", "/v1/projects/demo/vms", w.token, body, "Idempotency-Key", "k"); r.status != 404 {

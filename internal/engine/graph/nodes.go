@@ -119,13 +119,15 @@ func recordKindOf(kindName string) (_ persistence.RecordKind, isRecord bool) {
 	return "", false
 }
 
-// recordNode returns nil for a record of another project or organization, and for a reservation that has expired.
+// recordNode returns nil for a record of another project or organization, a hidden network, and an expired reservation.
 func (v *View) recordNode(kindName string, r persistence.Record) (*node, error) {
 	var body struct { // The kinds use the same names for these fields.
 		Name      string    `json:"name"`
 		Owner     string    `json:"owner"`
 		CreatedAt time.Time `json:"created_at"`
 		ExpiresAt time.Time `json:"expires_at"`
+
+		ServicesOnly bool `json:"services_only"`
 	}
 	if err := decode(r, &body); err != nil {
 		return nil, err
@@ -136,6 +138,8 @@ func (v *View) recordNode(kindName string, r persistence.Record) (*node, error) 
 	case kindPlacementGroup, kindReservation:
 		project = hcp.ProjectID(r.Parent)
 		isVisible = project == v.Project.ID && (kindName != kindReservation || v.Now.Before(body.ExpiresAt))
+	case kindNetwork:
+		isVisible = !hcp.Network{ServicesOnly: body.ServicesOnly}.IsHiddenFrom(v.Project.ID)
 	case kindProject:
 		isVisible = r.ID == string(v.Project.ID)
 	case kindOrg:
