@@ -58,7 +58,10 @@ func TestEveryLinkFromTheReferenceThroughTheManualWorks(t *testing.T) {
 			t.Errorf("no link leads to %s", page)
 		}
 	}
-	if r := w.do("GET", "/docs/absent.md", "", nil); r.status != http.StatusNotFound {
-		t.Errorf("an absent page responded %d", r.status)
+	absent, err := http.Get(w.url + "/docs/absent.md")
+	must(t, err)
+	must(t, absent.Body.Close())
+	if absent.StatusCode != http.StatusNotFound || !strings.HasPrefix(absent.Header.Get("Content-Type"), "text/html") {
+		t.Errorf("an absent page responded %s with %s", absent.Status, absent.Header.Get("Content-Type"))
 	}
 }

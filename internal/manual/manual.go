@@ -40,6 +40,7 @@ type Response struct {
 	Content    []byte
 	Type, ETag string
 	Policy     string // Content-Security-Policy
+	IsAbsent   bool
 }
 
 // New reads every page in files.
@@ -72,25 +73,30 @@ type view struct {
 	Results     []result
 }
 
-// Get returns a page or another file. The empty name is the index. The error is fs.ErrNotExist if there is no such file.
+// Get returns a page or another file. The empty name is the index. In place of a file that is absent, as after a
+// page has moved, it returns a search for the words of its name.
 func (m *Manual) Get(name string) (Response, error) {
 	if name == "" {
 		name = indexPage
 	}
+	root := "./" + strings.Repeat("../", strings.Count(name, "/"))
 	if p := m.pages[name]; p != nil {
-		return m.render(view{page: p, Root: "./" + strings.Repeat("../", strings.Count(name, "/"))})
+		return m.render(view{page: p, Root: root})
 	}
-	content, err := fs.ReadFile(m.files, name)
-	if err != nil {
-		return Response{}, fs.ErrNotExist // It may also be a folder, or no valid path.
+	if content, err := fs.ReadFile(m.files, name); err == nil {
+		return respond(mime.TypeByExtension(path.Ext(name)), content), nil
 	}
-	return respond(mime.TypeByExtension(path.Ext(name)), content), nil
+	r, err := m.search("There is no such page", root, strings.ReplaceAll(strings.TrimSuffix(path.Base(name), ".md"), "-", " "))
+	r.IsAbsent = true
+	return r, err
 }
 
 // Search returns a page with the sections that match best. It reads only the first 500 characters of the query.
-func (m *Manual) Search(query string) (Response, error) {
+func (m *Manual) Search(query string) (Response, error) { return m.search("Search", "./", query) }
+
+func (m *Manual) search(title, root, query string) (Response, error) {
 	query = fmt.Sprintf("%.500s", strings.ToValidUTF8(query, " "))
-	return m.render(view{page: &page{Title: "Search"}, Root: "./", Query: query, IsSearch: true, Results: m.index.search(query)})
+	return m.render(view{page: &page{Title: title}, Root: root, Query: query, IsSearch: true, Results: m.index.search(query)})
 }
 
 func (m *Manual) render(v view) (Response, error) {

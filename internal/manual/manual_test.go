@@ -1,8 +1,6 @@
 package manual
 
 import (
-	"errors"
-	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -58,10 +56,12 @@ func TestOnlyFilesAreServed(t *testing.T) {
 		t.Errorf("the image is %+v, %v", r, err)
 	}
 	for _, name := range []string{"users", "users/", "../README.md", "/README.md", "users/absent.md"} {
-		if _, err := m.Get(name); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%q: %v", name, err)
+		if r, err := m.Get(name); err != nil || !r.IsAbsent {
+			t.Errorf("%q is served: %v", name, err)
 		}
 	}
+	r, err := m.Get("how-to/verify-backups.md")
+	expect(t, r, err, []string{"There is no such page", `value="verify backups"`, `href="./../users/backups.md#policies"`})
 }
 
 func TestSearchRanksSections(t *testing.T) {
@@ -70,6 +70,8 @@ func TestSearchRanksSections(t *testing.T) {
 		"BACKUP":                            "users/backups.md#backups cli/backup.md#backups users/vms.md#vms",
 		`NO_CAPACITY (no_room): zone "eu1"`: "users/vms.md#limits",
 		"how can I verify it":               "users/backups.md#policies",
+		"verifying":                         "users/backups.md#policies",
+		"room":                              "users/vms.md#limits",
 		"policy":                            "users/backups.md#policies",
 		"right":                             "users/vms.md#limits-1",
 		"unrelated":                         "",
@@ -90,7 +92,7 @@ func TestAQueryStaysText(t *testing.T) {
 	r, err := m.Search(`verify "><script>` + "\xff")
 	expect(t, r, err, []string{"hcpctl backup <mark>verify</mark> &lt;b&gt;", `value="verify &#34;&gt;&lt;script&gt; "`}, "<script")
 	r, err = m.Search(strings.Repeat("é", 500) + " backup")
-	expect(t, r, err, []string{"No page has any of these words."})
+	expect(t, r, err, []string{"Nothing was found."})
 }
 
 func TestAnExcerptHasTheMostTerms(t *testing.T) {

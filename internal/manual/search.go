@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/kljensen/snowball/english"
 )
 
 const (
 	maxResults   = 30
 	excerptWords = 36
-	// A word counts this many times if it is in the heading of a section, or in the title of its page.
+	// A word counts this many times if it is in the heading of a section, or in the title or the path of its page.
 	headingWeight, titleWeight = 4, 2
-	// The generated pages repeat each other, and would hide the pages that explain a task.
-	generatedWeight = 0.6
 	// These are the usual parameters of Okapi BM25.
 	saturation, lengthBias = 1.2, 0.75
 )
@@ -48,7 +48,8 @@ func (x *index) add(sections []section) {
 			continue
 		}
 		counts, body := map[string]int32{}, termsOf(s.text)
-		for weight, terms := range map[int32][]string{1: body, titleWeight: termsOf(s.PageTitle), headingWeight: termsOf(s.Title)} {
+		page := termsOf(s.PageTitle + " " + strings.TrimSuffix(s.Path, ".md"))
+		for weight, terms := range map[int32][]string{1: body, titleWeight: page, headingWeight: termsOf(s.Title)} {
 			for _, term := range terms {
 				counts[term] += weight
 			}
@@ -87,12 +88,11 @@ func (x *index) score(terms []string) map[int32]float64 {
 		rarity := math.Log(1 + (total-found+0.5)/(found+0.5))
 		for _, p := range x.postings[term] {
 			count, relativeLength := float64(p.count), float64(x.lengths[p.section])*total/float64(max(x.totalLength, 1))
-			score := rarity * count * (saturation + 1) / (count + saturation*(1-lengthBias+lengthBias*relativeLength))
-			if folder, _, _ := strings.Cut(x.sections[p.section].Path, "/"); folder == "cli" || folder == "terraform" || folder == "ansible" {
-				score *= generatedWeight
-			}
-			scores[p.section] += score
+			scores[p.section] += rarity * count * (saturation + 1) / (count + saturation*(1-lengthBias+lengthBias*relativeLength))
 		}
+	}
+	for n := range scores {
+		scores[n] *= weightOf(x.sections[n])
 	}
 	return scores
 }
@@ -120,28 +120,35 @@ func excerpt(text string, terms []string) []word {
 	return words[best:min(best+excerptWords, len(words))]
 }
 
-var stopWords = strings.Fields("a an and are can do does for has have how i in is it my of on or that the to what with")
+var stopWords = strings.Fields("a an and are can do docs does for has have how i in is it md my of on or that the to what with")
 
-// termsOf returns the words of a text in lower case and in the singular. A name such as no_room is one word.
-func termsOf(text string) []string {
-	terms := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	terms = slices.DeleteFunc(terms, func(term string) bool { return slices.Contains(stopWords, term) })
-	for i, term := range terms {
-		terms[i] = singular(term)
+// termsOf returns the stems of the words of a text. A name such as no_room counts whole, and by its parts.
+func termsOf(text string) (terms []string) {
+	isSeparator := func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+	for name := range strings.FieldsFuncSeq(strings.ToLower(text), isSeparator) {
+		if strings.Contains(name, "_") {
+			terms = append(terms, name)
+		}
+		for part := range strings.SplitSeq(name, "_") {
+			if part != "" && !slices.Contains(stopWords, part) {
+				terms = append(terms, english.Stem(part, true))
+			}
+		}
 	}
 	return terms
 }
 
-// singular need not return a real word, because the text and the query both pass through it.
-func singular(term string) string {
-	if stem, isPlural := strings.CutSuffix(term, "ies"); isPlural && len(stem) > 1 {
-		return stem + "y"
+// weightOf favors the pages that explain a task. The generated ones repeat each other, and those for developers name everything.
+func weightOf(s section) float64 {
+	weight := 1.0
+	switch first, _, _ := strings.Cut(s.Path, "/"); first {
+	case "cli", "terraform", "ansible", "ARCHITECTURE.md", "isolation.md", "performance.md", "reliability.md", "testing.md":
+		weight = 0.6
+	case "reference":
+		weight = 0.9
 	}
-	if strings.HasSuffix(term, "sses") {
-		return strings.TrimSuffix(term, "es")
+	if s.Title == s.PageTitle { // It says what the whole page is about.
+		weight *= 1.2
 	}
-	if len(term) > 2 && !strings.HasSuffix(term, "ss") {
-		return strings.TrimSuffix(term, "s")
-	}
-	return term
+	return weight
 }

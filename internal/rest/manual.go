@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"errors"
 	"io/fs"
 	"sync"
 
@@ -24,10 +23,11 @@ func (s *Server) ManualArea(files fs.FS) Area {
 		} else {
 			r, err = m.Get(name)
 		}
-		if errors.Is(err, fs.ErrNotExist) {
-			return fiber.ErrNotFound
-		} else if err != nil {
+		if err != nil {
 			return err
+		}
+		if r.IsAbsent {
+			f.Status(fiber.StatusNotFound).Request().Header.Del(fiber.HeaderIfNoneMatch)
 		}
 		return s.SendPage(f, r.Type, r.ETag, r.Policy, r.Content)
 	}
