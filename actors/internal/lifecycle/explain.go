@@ -32,7 +32,9 @@ func explain(k kind.Kind, st state, freezes hcp.Freezes, now time.Time) hcp.Expl
 	for _, c := range st.Conditions {
 		x.Summary += "; " + c.Message
 	}
-	if !k.Ops && st.Parent == "" && st.State != hcp.ResourceDeleting {
+	// Beside a condition, a delete would read as its remedy.
+	isTroubled := st.State == hcp.ResourceActive && len(st.Conditions) > 0
+	if !k.Ops && st.Parent == "" && st.State != hcp.ResourceDeleting && !isTroubled {
 		x.MayDo = append(x.MayDo, "delete the "+k.Noun)
 	}
 	return x
