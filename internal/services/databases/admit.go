@@ -14,9 +14,11 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -96,9 +98,31 @@ func prepare(ctx context.Context, d *Database, env kind.Env) error {
 		return hcp.AsError(err).WithHint("backups need object storage; ask the operator to add it, or set no_backups")
 	}
 	if d.Spec.RestoreFrom == "" {
-		return nil
+		return warnOfArchives(ctx, d, env.Store)
 	}
 	return prepareRestore(ctx, d, env)
+}
+
+// warnOfArchives tells whoever creates a deleted database again, as a repeated apply does, that it starts empty.
+func warnOfArchives(ctx context.Context, d *Database, store persistence.Store) error {
+	rows, err := netsync.Reader{Store: store}.ResourcesOfKind(ctx, d.Project, KindArchive)
+	if err != nil {
+		return err
+	}
+	for _, row := range slices.Backward(rows) {
+		if !servicevms.IsFirstArchiveOf(row.Name, d.Name) {
+			continue
+		}
+		archive, err := kind.Decode[ArchiveSpec, ArchiveStatus](row)
+		if err != nil {
+			return err
+		}
+		if _, err := kind.Get[Spec, Status](ctx, store, d.Project, KindDatabase, archive.Spec.Database); hcp.IsCode(err, hcp.CodeNotFound) {
+			d.Warn("a deleted database of this name has left the archive %s, but this one starts empty; set restore_from to get the data", row.Name)
+			break
+		}
+	}
+	return nil
 }
 
 func prepareRestore(ctx context.Context, d *Database, env kind.Env) error {

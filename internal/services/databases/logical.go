@@ -35,6 +35,10 @@ func logicalKind() kind.Kind {
 		Create:  steps{{Name: "apply", Do: applyLogical, Undo: unlistLogical}},
 		Update:  steps{{Name: "apply", Do: applyLogical}},
 		Delete:  steps{{Name: "flush_archive", Do: archiveLogical}, {Name: "drop", Do: drop}},
+		WarnOfDelete: func(_ context.Context, l *Logical, _ persistence.Store) error {
+			l.Warn("deleting the logical database %s drops its data; only a restore of its database to an earlier time brings that back", l.Name)
+			return nil
+		},
 	})
 }
 

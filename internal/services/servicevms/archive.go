@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -33,6 +34,13 @@ func (s *State) FirstArchive(kindName, groupName string, body kind.Body) []kind.
 	suffix := fmt.Sprintf("%.3x", sha256.Sum256([]byte(s.CA)))
 	body["name"] = fmt.Sprintf("%.40s-%s", groupName, suffix)
 	return []kind.Child{{Slot: "archive-" + suffix, Kind: kindName, Body: body}}
+}
+
+// IsFirstArchiveOf reports whether FirstArchive may have given a name to the archive of a group.
+func IsFirstArchiveOf(archiveName, groupName string) bool {
+	suffix, isOfGroup := strings.CutPrefix(archiveName, fmt.Sprintf("%.40s-", groupName))
+	decoded, err := hex.DecodeString(suffix)
+	return isOfGroup && err == nil && len(decoded) == 3
 }
 
 // Repository is the access to an archive.
