@@ -102,6 +102,11 @@ func (c *resourceChange) warning() string {
 			warnings = append(warnings, "apply does not show the generated "+f.Name+"; to get it, use hcpctl "+c.spec.Kind.Name+" create")
 		}
 	}
+	if c.now != nil { // A resource can match its document and still be broken.
+		for _, condition := range c.now.Conditions {
+			warnings = append(warnings, c.Title()+" has the condition "+condition.Type+": "+condition.Message)
+		}
+	}
 	return strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; ")
 }
 
@@ -259,49 +264,4 @@ func acceptedOf(result client.Result[v1.Resource], err error) (client.Accepted, 
 		return client.Accepted{}, err
 	}
 	return client.Accepted{AcceptedView: hcp.AcceptedView{JobID: result.Job.ID, Job: *result.Job}}, nil
-}
-
-func (c *resourceChange) delete() {
-	c.Verb = Delete
-	c.request("delete", func(ctx context.Context, r client.UntypedResources, opts ...client.CallOption) (client.Result[v1.Resource], error) {
-		result, err := r.Delete(ctx, c.now.ID, opts...)
-		if hcp.IsCode(err, hcp.CodeNotFound) && !isUnsupported(err) {
-			err = nil
-		}
-		return result, err
-	})
-	c.Judge = nil // It may be in use until the earlier deletes of the plan have run.
-}
-
-func (c *resourceChange) isProtectedBy(f v1.KindField) bool {
-	return f.Protects && c.now.Fields[f.Name] == true && !isFailedCreate(c.now.LastJob)
-}
-
-// isFailedCreate reports whether a resource's last job has left it without data, and so without deletion protection.
-func isFailedCreate(job *hcp.LastJob) bool {
-	return job != nil && job.Kind.Word() == "create" && job.State != hcp.JobSucceeded && !isOutdated(job)
-}
-
-func removeResource(w *World, d Document) Change {
-	c, err := w.resourceChange(d)
-	switch {
-	case err != nil && !isUnsupported(err):
-		c.refuse(err)
-	case c.now == nil:
-		if others := w.namesakes(c); len(others) > 0 {
-			c.Warning = c.Title() + " does not exist; those with the same name are kept: " + strings.Join(others, ", ")
-		}
-	case skipReason(d, c.now) != "":
-		c.Skipped = skipReason(d, c.now)
-	case c.now.Parent != "":
-		c.refuse(hcp.Errorf(hcp.CodeConflict, "owned", "%s belongs to %s and is deleted only with it", c.Title(), c.now.Parent).
-			WithHint("remove the document"))
-	case slices.ContainsFunc(c.spec.Kind.Fields, c.isProtectedBy):
-		c.refuse(protected(c.Change))
-	default:
-		if c.delete(); c.now.Activity != "" {
-			c.Busy = hcp.VMID(c.now.ID)
-		}
-	}
-	return c.Change
 }

@@ -3,13 +3,13 @@ package resources
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/object"
 	"github.com/lotuscloud/hcp/cmd/terraform-provider-lotuscloud/internal/session"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // Terraform destroys a resource before it updates the VMs that use it, but after it has destroyed its other dependents.
@@ -19,14 +19,30 @@ import (
 // maxNamedVMs is how many VMs a warning names.
 const maxNamedVMs = 5
 
-// vmsUsing returns the VMs that prevent a delete. The check is best-effort, because a role need not allow it.
-func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have object.Values) (vms []v1.GraphNode) {
+// rehearseDelete returns the VMs that prevent a delete, and the warnings for its plan. The check is best-effort, because a
+// role need not allow it.
+func (k registeredKind) rehearseDelete(ctx context.Context, s *session.Session, have object.Values,
+) (vms []v1.GraphNode, warnings []string) {
+	warnings = k.lossWarnings(have)
 	if k.OpsScope {
-		return nil
+		return nil, warnings
 	}
-	if _, err := k.client(s, have).Delete(ctx, have.String("id"), client.DryRun()); !hasReason(err, "in_use") {
-		return nil
+	keep := func(text string) {
+		if !k.KeepsDeleted { // lossWarnings has said the same.
+			warnings = append(warnings, text)
+		}
 	}
+	switch _, err := k.client(s, have).Delete(client.OnWarning(ctx, keep), have.String("id"), client.DryRun()); {
+	case hasReason(err, "in_use"):
+		vms = k.vmsUsing(ctx, s, have)
+	case err != nil && strings.HasSuffix(hcp.AsError(err).Reason, "_not_empty"): // Another provider's resources may be its contents.
+		warnings = append(warnings, fmt.Sprintf("The %s is not empty. Unless this plan also empties it, its delete will fail, while "+
+			"the plan's other resources are destroyed.", k.Noun))
+	}
+	return vms, append(warnings, k.inUseWarnings(vms)...)
+}
+
+func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have object.Values) (vms []v1.GraphNode) {
 	query := client.GraphQuery{From: have.String("id"), Depth: 1, Direction: "in", Kinds: []string{refVM}}
 	graph, _ := s.Project(have.String("project")).Graph(ctx, query)
 	for _, node := range graph.Nodes {
@@ -39,8 +55,7 @@ func (k registeredKind) vmsUsing(ctx context.Context, s *session.Session, have o
 
 // reviewDelete also warns, because a VM that no plan of this provider sees may belong to another configuration.
 func (k registeredKind) reviewDelete(ctx context.Context, s *session.Session, have object.Values) ([]string, error) {
-	vms := k.vmsUsing(ctx, s, have)
-	warnings := append(k.lossWarnings(have), k.inUseWarnings(vms)...)
+	vms, warnings := k.rehearseDelete(ctx, s, have)
 	if !s.FailsOnUse {
 		return warnings, nil
 	}
@@ -72,8 +87,8 @@ func (k registeredKind) planReplacement(ctx context.Context, s *session.Session,
 	if len(p.Replace) == 0 {
 		return nil
 	}
-	vms := k.vmsUsing(ctx, s, p.Old)
-	p.Warnings = slices.Concat(p.Warnings, k.lossWarnings(p.Old), k.inUseWarnings(vms))
+	vms, warnings := k.rehearseDelete(ctx, s, p.Old)
+	p.Warnings = append(p.Warnings, warnings...)
 	if p.Has("name") {
 		return nil
 	}
