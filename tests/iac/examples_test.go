@@ -78,3 +78,34 @@ func TestTerraformExample(t *testing.T) {
 		t.Errorf("VMs exist after destroy: %s", left)
 	}
 }
+
+func TestTheExampleApplicationFollowsItsUserAndWarnsOfItsData(t *testing.T) {
+	t.Parallel()
+	const user, logical = "lotuscloud_database_user.shop", "lotuscloud_logical_database.shop"
+	w := harness.Start(t, harness.Options{})
+	ws := newWorkspace(t, append(asTenant(w),
+		"TF_VAR_project=demo", "TF_VAR_server=https://hcp.test", "TF_VAR_image=registry.test/shop:1", "TF_VAR_access_key=key"))
+	ws.writeFile("providers.tf", "")
+	ws.write(readText(t, "../../deploy/examples/application/main.tf"))
+	ws.run("fmt", "-check", "-diff")
+	ws.apply()
+
+	ws.run("taint", user)
+	ws.run("taint", logical)
+	ws.wantApply(actions{
+		user: "replace", logical: "replace", "lotuscloud_secret.password": "update", "lotuscloud_container_service.shop": "update",
+	})
+	var secret struct{ Value string }
+	requireNoError(t, w.P.Get("/secrets/shop-password/value").Into(&secret))
+	if password := ws.state()[user]["password"]; secret.Value != password {
+		t.Errorf("the secret has %q, and the user %q", secret.Value, password)
+	}
+
+	w.P.Post("/queues/orders/send", "order", map[string]any{"messages": []map[string]string{{"body": "teapot"}}})
+	plan := ws.run("plan", "-destroy", "-json")
+	for _, warning := range []string{"The queue is not empty", "deleting the logical database shop drops its data"} {
+		if !strings.Contains(plan, warning) {
+			t.Errorf("the plan of the destroy lacks %q:\n%s", warning, plan)
+		}
+	}
+}

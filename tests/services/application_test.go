@@ -76,6 +76,11 @@ func (l *life) create(t *testing.T) {
 	l.url = "http://" + l.hcpctl(t, "http-load-balancer get shop --jq .public_ip_address")
 	l.awaitPage(t, "/", "Welcome")
 	must(t, l.order())
+	for _, refused := range [][3]string{{orderID(1), "kettle", "409"}, {"a%20b", "teapot", "400"}, {"latin", "caf\xe9", "400"}} {
+		if _, err := l.visit("PUT", "/orders/"+refused[0], refused[1]); !strings.Contains(fmt.Sprint(err), refused[2]) {
+			t.Errorf("the order %q gets %v", refused, err)
+		}
+	}
 
 	keys := strings.Fields(l.hcpctl(t, "storage-key create owner --bucket photos --jq '.resource | .access_key_id, .secret_access_key'"))
 	l.owner.key, l.owner.secret, l.bucket = keys[0], keys[1], l.hcpctl(t, "bucket get photos --jq .bucket_name")
@@ -148,6 +153,7 @@ func (l *life) receiveOrders(t *testing.T) {
 }
 
 func (l *life) delete(t *testing.T) {
+	l.hcpctl(t, "container-service delete shop --yes")
 	l.sendPhoto(t, "DELETE", "")
 	l.hcpctl(t, "storage-key delete owner --yes")
 	l.variables["time"] = time.Now().UTC().Format(time.RFC3339Nano) // The delete drops the logical database.

@@ -6,12 +6,16 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"os"
+	"regexp"
+	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -25,6 +29,11 @@ const timeout = 10 * time.Second
 
 // The lock keeps replicas that start together from creating the table twice.
 const schema = `SELECT pg_advisory_xact_lock(1); CREATE TABLE IF NOT EXISTS orders (id text PRIMARY KEY, item text NOT NULL)`
+
+// A repeated order is written again, so that its commit waits for a replica too. Another item under the same ID returns no row.
+const insert = `INSERT INTO orders VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET item = $2 WHERE orders.item = $2 RETURNING id`
+
+var validID = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`)
 
 type shop struct {
 	project  *client.Project
@@ -50,21 +59,25 @@ func main() {
 func (s shop) order(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
+	id := r.PathValue("id")
 	item, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<10))
-	if err != nil {
-		http.Error(w, "the item must have at most 1 KiB", http.StatusBadRequest)
+	if err != nil || !validID.MatchString(id) || !utf8.Valid(item) || slices.Contains(item, 0) {
+		http.Error(w, "an order has an ID of up to 64 letters and digits, and up to 1 KiB of text", http.StatusBadRequest)
 		return
 	}
-	if err := s.store(ctx, r.PathValue("id"), string(item)); err != nil {
-		log.Printf("order %q: %v", r.PathValue("id"), err)
+	switch err := s.store(ctx, id, string(item)); {
+	case err == nil:
+		w.WriteHeader(http.StatusNoContent)
+	case errors.Is(err, pgx.ErrNoRows):
+		http.Error(w, "another order has this ID", http.StatusConflict)
+	default:
+		log.Printf("order %s: %v", id, err)
 		http.Error(w, "the order may not be stored; send it again", http.StatusServiceUnavailable)
-		return
 	}
-	w.WriteHeader(http.StatusNoContent)
 }
 
 func (s shop) store(ctx context.Context, id, item string) error {
-	if _, err := s.database.Exec(ctx, "INSERT INTO orders VALUES ($1, $2) ON CONFLICT DO NOTHING", id, item); err != nil {
+	if err := s.database.QueryRow(ctx, insert, id, item).Scan(&id); err != nil {
 		return err
 	}
 	_, err := s.project.SendMessages(ctx, "orders", v1.SendMessages{Messages: []v1.NewMessage{{Body: id, DeduplicationID: id}}})

@@ -67,10 +67,11 @@ resource "lotuscloud_logical_database" "shop" {
   user     = lotuscloud_database_user.shop.id
 }
 
+# A write-only value is sent only when its version changes, so the version follows the user.
 resource "lotuscloud_secret" "password" {
   name             = "shop-password"
   value_wo         = lotuscloud_database_user.shop.password
-  value_wo_version = 1
+  value_wo_version = parseint(substr(sha1(lotuscloud_database_user.shop.id), 0, 7), 16)
 }
 
 resource "lotuscloud_secret" "access_key" {
@@ -126,10 +127,14 @@ resource "lotuscloud_container_service" "shop" {
     HCP_PROJECT = var.project
   }
 
+  # A new version of a secret makes a new revision.
   secrets = {
-    PGPASSWORD     = lotuscloud_secret.password.name
-    HCP_ACCESS_KEY = lotuscloud_secret.access_key.name
+    PGPASSWORD     = "${lotuscloud_secret.password.name}@${lotuscloud_secret.password.latest_version}"
+    HCP_ACCESS_KEY = "${lotuscloud_secret.access_key.name}@${lotuscloud_secret.access_key.latest_version}"
   }
+
+  # A destroy must stop the orders before it drops their table.
+  depends_on = [lotuscloud_logical_database.shop, lotuscloud_queue.orders]
 }
 
 output "address" {
