@@ -3,6 +3,7 @@ package services_test
 import (
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,6 +61,9 @@ func (a *application) machinesOnHypervisor(t *testing.T) []simapi.ListedEntry {
 	return slices.DeleteFunc(list.Machines, func(m simapi.ListedEntry) bool { return !m.Ours })
 }
 
+// ownerOfAllBuckets is created with the first bucket, and belongs to the installation. The users of keys have longer names.
+var ownerOfAllBuckets = regexp.MustCompile(`^user hcp-[0-9a-f]{12}$`)
+
 // providerObjects asks the hypervisor, OVN and Ceph themselves.
 func (a *application) providerObjects(t *testing.T) (all []string) {
 	add := func(kind string, names ...string) {
@@ -87,7 +91,7 @@ func (a *application) providerObjects(t *testing.T) (all []string) {
 		add(kind, strings.FieldsFunc(names, func(r rune) bool { return strings.ContainsRune("[]\", \n", r) })...)
 	}
 	slices.Sort(all)
-	return all
+	return slices.DeleteFunc(all, ownerOfAllBuckets.MatchString)
 }
 
 func (a *application) usedQuota(t *testing.T) amounts {
