@@ -14,7 +14,8 @@ choose_suites test-long "${parts[@]}"
 need_root "make test-long"
 install_all_tools
 install_libvirt
-with_ceph=' (application|upgrade|storage|archives|mongodb-archives|mysql-archives|databases|k8s-cloud|k8s-backups|rbd|encrypted-volumes|shares)'
+with_ceph=' (application|upgrade|storage|archives|mongodb-archives|mysql-archives|databases'
+with_ceph+='|k8s-cloud|k8s-backups|rbd|encrypted-volumes|shares)'
 if [[ ${#parts[@]} = 0 || " ${parts[*]} " =~ $with_ceph ]]; then
   install_ceph
   export HCP_REQUIRE_CEPH=1

@@ -40,7 +40,8 @@ func readPage(files fs.FS, name string) (*page, []section, error) {
 		return nil, nil, err
 	}
 	// The content security policy allows no style attribute.
-	markdown := goldmark.New(goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))))
+	tables := extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))
+	markdown := goldmark.New(goldmark.WithExtensions(tables))
 	root := markdown.Parser().Parse(text.NewReader(source))
 	unlinkAbsentFiles(root, files, path.Dir(name))
 

@@ -171,6 +171,7 @@ func (c *cloud) play(t *testing.T, tree release) string {
 	collections, err := filepath.Abs(filepath.Join(string(tree), "deploy/ansible"))
 	must(t, err)
 	cmd := c.shell(tree, "ansible-playbook play.yml </dev/null | tee /dev/stderr | grep -o 'changed=[0-9]*'")
-	cmd.Env = append(append(cmd.Env, c.credentials(t)...), "ANSIBLE_COLLECTIONS_PATH="+collections, "PYTHONDONTWRITEBYTECODE=1", "LC_ALL=C.UTF-8")
+	cmd.Env = append(cmd.Env, c.credentials(t)...)
+	cmd.Env = append(cmd.Env, "ANSIBLE_COLLECTIONS_PATH="+collections, "PYTHONDONTWRITEBYTECODE=1", "LC_ALL=C.UTF-8")
 	return run(t, cmd)
 }
