@@ -48,6 +48,7 @@ func TestKillsAndPartitionsLoseNoCommitWithoutHCP(t *testing.T) {
 	}
 	for i := range *faultCount {
 		round := rounds[i%len(rounds)]
+		d.machines()[probes.primary(t)].awaitSuccessor(t)
 		victim := round.victim(t)
 		d.survives(t, w, fmt.Sprintf("%d. %s (%s)", i+1, round.name, victim), func() {
 			heal := round.fault(t, d, d.machines()[victim])
@@ -94,6 +95,12 @@ func (c *cloud) drop(t *testing.T, m *machine, match string) (heal func()) {
 		"--", "acl-add", "cut", "from-lport", "32767", "inport == @cut && "+match, "drop",
 		"--", "acl-add", "cut", "to-lport", "32767", "outport == @cut && "+match, "drop")
 	return func() { c.ovn.Exec(t, "outside", "ovn-nbctl", "--wait=hv", "pg-del", "cut") }
+}
+
+// awaitSuccessor waits until a primary has recorded its synchronous replica. It takes commits earlier, but no replica may succeed it.
+func (m *machine) awaitSuccessor(t *testing.T) {
+	const list = "ip netns exec tenant patronictl --config-file /usr/lib/hcp-postgres/patroni.yml list | grep 'Sync Standby'"
+	await(t, "Patroni has chosen a synchronous replica", func() bool { return m.do("exec", "sh", "-c", list) == nil })
 }
 
 func (d *database) synchronousReplica(t *testing.T) string {

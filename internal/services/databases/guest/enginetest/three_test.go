@@ -17,7 +17,8 @@ func TestThreeMembers(t *testing.T) {
 	g := newGroup(t, 3)
 	lateMember(g)
 	g.create()
-	g.steps(switchover, crashWithUnarchivedWAL, fewerConnections, emptyVolume, olderDocument, strandedReplica, hungPatroni, asynchronous)
+	g.steps(switchover, crashWithUnarchivedWAL, fewerConnections, emptyVolume, olderDocument, strandedReplica, hungPatroni,
+		noKnownSuccessor, asynchronous)
 }
 
 // Patroni hung for good if it started before the third member's etcd.
@@ -140,12 +141,37 @@ func strandedReplica(g *group) {
 	g.login("host=" + replica.Address).want(fmt.Sprint(`max(n) = `, g.LastRow, ` FROM ledger`))
 }
 
+func signalPatroni(signal string, members ...*member) {
+	for _, m := range members {
+		m.Run("exec", "systemctl", "kill", "--kill-whom=main", "--signal="+signal, "hcp-patroni")
+	}
+}
+
 func hungPatroni(g *group) {
 	primary, _, _ := g.roles()
 	session := g.login("host=" + primary.Address)
-	primary.Run("exec", "systemctl", "kill", "--kill-whom=main", "--signal=STOP", "hcp-patroni")
+	signalPatroni("STOP", primary)
 	g.Eventually("the deposed primary to stop", func() bool { return session.try(`SELECT`) != nil })
 	g.Apply()
+}
+
+// For its first seconds, a primary commits with either replica, so neither is known to have every commit.
+// It stays in that state while the replicas' Patronis are suspended.
+func noKnownSuccessor(g *group) {
+	primary, first, second := g.roles()
+	signalPatroni("STOP", first, second)
+	g.AwaitCondition(primary, "no_synchronous_replica", true)
+	g.write()
+	primary.Run("power-off")
+	signalPatroni("CONT", first, second)
+	for _, m := range []*member{first, second} {
+		g.Eventually(m.Name+" to follow nobody", func() bool { return strings.TrimSpace(superuser(m, `SHOW primary_conninfo`)) == "" })
+	}
+	g.Replace(primary, primary.Volume)
+	g.Apply()
+	if now, _, _ := g.roles(); now != primary {
+		g.T.Fatalf("%s was promoted, and may lack commits", now.Name)
+	}
 }
 
 func asynchronous(g *group) {
