@@ -38,6 +38,7 @@ type server struct {
 	// The rest is about a replica.
 	source                                   string
 	isReceiving, isApplying, isAcknowledging bool
+	hasRelayLog                              bool
 	lag                                      int64 // in seconds
 	position                                 int64 // changes while it applies the log
 	receiveError, applyError                 int64
@@ -81,6 +82,7 @@ func (e *engine) askServer(ctx context.Context) (server, error) {
 		isReceiving:     replica["Replica_IO_Running"] == "Yes",
 		isApplying:      replica["Replica_SQL_Running"] == "Yes",
 		isAcknowledging: status["Rpl_semi_sync_replica_status"] == "ON",
+		hasRelayLog:     replica["Retrieved_Gtid_Set"] != "",
 		lag:             replica.number("Seconds_Behind_Source"),
 		position:        replica.number("Exec_Source_Log_Pos"),
 		receiveError:    replica.number("Last_IO_Errno"),
@@ -181,6 +183,9 @@ func (e *engine) Inspect(ctx context.Context, _ *member.Spec) member.State {
 	}
 	if v.hasOtherPrimary() {
 		e.chores.Start(ctx, "end blockers", 5*time.Second, e.endBlockers)
+	}
+	if v.isApplierAbandoned() {
+		e.chores.Start(ctx, "resume applier", pauseTime, e.resumeApplier)
 	}
 	if v.hasOtherPrimary() && v.comparedTerm != v.topology.term {
 		e.chores.Start(ctx, "join", 0, e.compareWithPrimary)

@@ -20,6 +20,8 @@ const (
 	maxReadyLag, maxServingLag = 5, 30
 	// retryTime is how long vtorc may restart replication at a transaction that fails.
 	retryTime = time.Minute
+	// pauseTime outlasts any call in which Vitess stops replication and starts it again.
+	pauseTime = 10 * time.Second
 )
 
 // view is all that is known at one moment. Its methods do no I/O, and what it refers to is never modified.
@@ -34,6 +36,7 @@ type view struct {
 	rightfulAt time.Duration // when the member last was not deposed
 	followedAt time.Duration // when the member last was not missing the commits of a primary
 	watchedAt  time.Duration // when vtorc last answered, or was not expected to
+	appliedAt  time.Duration // when the applier last ran, or had no relay log
 	failure    failure
 
 	isEmpty         bool // the volume
@@ -68,6 +71,9 @@ func (v view) withTimes() view {
 	if v.watchedAt == 0 || v.server.version == "" || v.isIsolated() {
 		v.watchedAt = v.now
 	}
+	if v.server.isApplying || !v.server.hasRelayLog || v.isSlow || v.appliedAt == 0 {
+		v.appliedAt = v.now
+	}
 	isPrimaryWriting := v.hasOtherPrimary() && v.topology.ranks[v.topology.primary] == writerRank
 	isCurrent := v.isFollowing() && !v.isSlow && v.failure.code == 0
 	if isCurrent || !isPrimaryWriting || v.followedAt == 0 || v.server.version == "" {
@@ -83,6 +89,8 @@ func (v view) isStale() bool { return v.now-v.followedAt > maxServingLag*time.Se
 func (v view) isStuck() bool {
 	return v.server.applyError != 0 && v.failure.code != 0 && v.now-v.failure.since > retryTime && !v.spec.IsNearlyFull
 }
+
+func (v view) isApplierAbandoned() bool { return v.hasOtherPrimary() && v.now-v.appliedAt > pauseTime }
 
 // isStranded reports whether this is a primary that has long been unable to serve, although its replicas may still follow it.
 func (v view) isStranded() bool {

@@ -196,3 +196,25 @@ func TestTheTopologyIsReadFromVitesssRecords(t *testing.T) {
 		t.Errorf("got %v with the reader %s, want %s", got, got.reader(), want)
 	}
 }
+
+func TestAnApplierIsResumedOnlyAfterALongStop(t *testing.T) {
+	for _, c := range []struct {
+		name                    string
+		isApplying, hasRelayLog bool
+		after                   time.Duration
+		want                    bool
+	}{
+		{"running", true, true, time.Minute, false},
+		{"restarted by Vitess", false, true, 5 * time.Second, false},
+		{"left stopped", false, true, time.Minute, true},
+		{"not yet set up after a start", false, false, time.Minute, false},
+	} {
+		v := healthy("m2").withTimes()
+		v.server.isApplying, v.server.hasRelayLog = c.isApplying, c.hasRelayLog
+		v.now += c.after
+		v.lostAt = v.now
+		if got := v.withTimes().isApplierAbandoned(); got != c.want {
+			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}

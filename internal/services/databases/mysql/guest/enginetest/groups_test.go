@@ -32,7 +32,7 @@ func TestFailures(t *testing.T) {
 }
 
 func TestStalls(t *testing.T) {
-	create(t, 3).Steps(orphanedLocks, healedDuringFailover, hungPrograms, lostEtcd, stalledVolume, blockedReplicas)
+	create(t, 3).Steps(orphanedLocks, healedDuringFailover, hungPrograms, lostEtcd, stalledVolume, blockedReplicas, stoppedApplier)
 }
 
 func TestLosses(t *testing.T) {

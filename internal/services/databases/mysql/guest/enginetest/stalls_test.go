@@ -123,6 +123,23 @@ func blockedReplicas(g *membertest.Group) {
 	g.Apply()
 }
 
+// stoppedApplier loses the primary while a replica has commits in its relay log, and nothing applies them.
+func stoppedApplier(g *membertest.Group) {
+	primary, replicas := g.Primary()
+	for _, m := range g.Members { // vtorc would repair the replica while the primary lives.
+		m.Run("exec", "systemctl", "stop", "hcp-vtorc")
+	}
+	asRoot(g, replicas[0], "STOP REPLICA SQL_THREAD")
+	g.Write()
+	primary.Run("power-off")
+	for _, m := range replicas {
+		m.Run("exec", "systemctl", "start", "hcp-vtorc")
+	}
+	g.Write()
+	primary.Run("start")
+	g.Apply()
+}
+
 // lostCommits fails over an asynchronous database whose replicas have stopped receiving.
 func lostCommits(g *membertest.Group) {
 	g.Config.IsSynchronous = false
