@@ -192,7 +192,8 @@ func TestLibvirtMigrationSurvivesFaultsAtEachStage(t *testing.T) {
 		t.Cleanup(func() { onHost(t, h, "iptables -D "+rule) })
 	}
 	// Memory still flows and the target still receives requests, but the source never hears that the guest has resumed.
-	const loseConfirmation = "OUTPUT -o migration -p tcp --sport 16514 -j DROP"
+	// ACKs and keepalives are small and pass. Otherwise the source's TCP would stall at its next keepalive, before the switchover.
+	const loseConfirmation = "OUTPUT -o migration -p tcp --sport 16514 -m length --length 200:65535 -j DROP"
 	stage := func(name string, test func(t *testing.T)) {
 		if !t.Run(name, func(t *testing.T) {
 			test(t)
