@@ -132,13 +132,15 @@ func TestDrainUnderLoad(t *testing.T) {
 		t.Skip("minutes of load")
 	}
 	from := seed(t)
-	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, Sims: clusters})
+	// Callers outwait the drain, so that every request shows what the node did with it.
+	const drainWithin = 30 * time.Second
+	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: harness.NATSByRoutes, Sims: clusters, TryFor: 2 * drainWithin})
 	p.Spread()
 	tr := startTraffic(t, p, keepers, from)
 	for _, n := range p.Nodes {
 		owned := p.Owned()
 		began := tr.now()
-		if err := n.Terminate(30 * time.Second); err != nil {
+		if err := n.Terminate(drainWithin); err != nil {
 			t.Fatal(err)
 		}
 		stopped := tr.now()

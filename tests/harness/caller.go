@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net/http"
@@ -53,7 +54,7 @@ func (c *Caller) Mutate(ctx context.Context, call history.Call, q Request) (hist
 		header[k] = v
 	}
 	q.Header = header
-	r := c.repeat(ctx, q, tryFor, func(t history.Try) { call.Tries = append(call.Tries, t) })
+	r := c.repeat(ctx, q, cmp.Or(c.plane.opt.TryFor, tryFor), func(t history.Try) { call.Tries = append(call.Tries, t) })
 	call.Ended = time.Since(c.began)
 	if r.Err == nil && !retryable(r) {
 		call.Status = r.Status

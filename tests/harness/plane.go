@@ -53,6 +53,8 @@ type PlaneOptions struct {
 	Previous bool
 	// FirstRelease is like Previous, with commit 99396fb as the old release.
 	FirstRelease bool
+	// TryFor is how long a Caller waits for one node before it tries the next. The default is three seconds.
+	TryFor time.Duration
 	// TLS makes the nodes serve their API with this certificate.
 	TLS *Certificate
 	// Store is the URL of a PostgreSQL database that the test provides. With it, Nodes may be 1, and Postgres is nil.
