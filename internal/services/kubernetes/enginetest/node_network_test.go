@@ -137,10 +137,18 @@ func (c twoNodes) aNodeSurvivesAnOutageAndAPowerCut() {
 func (c twoNodes) aNodeThatWasForgottenReturns() {
 	c.t.Log("a node whose object is gone registers again, and moves its pods to its new range")
 	before := c.awaitPod("a")
-	c.kubectl("delete", "node", "n1", "--wait=false")
-	c.awaitOutput("10.244.2.", "get", "pod", "a", "--output=jsonpath={.status.podIP}")
-	c.awaitAnswer("a", "b.default", "b")
 	oldRange := before[:strings.LastIndex(before, ".")] + ".0/24"
+	c.kubectl("delete", "node", "n1", "--wait=false")
+	// The controller manager does not always hand out the next range.
+	var newRange string
+	ticks := time.Tick(time.Second)
+	c.eventually("n1 has a new pod range", func() bool {
+		<-ticks
+		newRange, _ = c.tryKubectl("get", "node", "n1", "--output=jsonpath={.spec.podCIDR}")
+		return strings.HasSuffix(newRange, ".0/24") && newRange != oldRange
+	})
+	c.awaitOutput(strings.TrimSuffix(newRange, "0/24"), "get", "pod", "a", "--output=jsonpath={.status.podIP}")
+	c.awaitAnswer("a", "b.default", "b")
 	for _, n := range []*node{c.n1, c.n2} {
 		if route := n.Run("exec", "ip", "route", "show", oldRange); route != "" {
 			c.t.Errorf("%s has kept the route %s", n.name, route)
