@@ -54,7 +54,10 @@ func checkExport(p *project, v variant) {
 // withContents adds what an export lacks, and a container service or a function cannot be created without.
 func (p *project) withContents(manifest string) string {
 	for kindName, field := range map[string]string{containers.KindSource: "archive_base64", keyvault.KindSecret: "value"} {
-		k := p.kindNamed(kindName)
+		k, isRegistered := p.kinds.Named(kindName)
+		if !isRegistered {
+			continue
+		}
 		spec := regexp.MustCompile(`(?s)(kind: ` + k.Type + `\n.*?\nspec:)( \{\})?`)
 		manifest = spec.ReplaceAllString(manifest, fmt.Sprint("$1\n  ", field, ": ", k.Example[field]))
 	}

@@ -263,7 +263,7 @@ func restoreAStaleArchive(w *databaseWorld) {
 	}
 	w.await("the archive knows its end", func() bool { return w.archive().Status.RestorableUntil != "" })
 	next := w.row(databases.KindDatabase, "orders")
-	next.Spec = fmt.Appendf(nil, `{"subnet":%q,"flavor":"small","restore_from":"orders"}`, w.orders().Spec.Subnet)
+	next.Spec = fmt.Appendf(nil, `{"engine":"postgres","subnet":%q,"flavor":"small","restore_from":"orders"}`, w.orders().Spec.Subnet)
 	next, err := databases.Kind().Prepare(w.t.Context(), kind.Env{Store: w.Store, Now: clock.Real().Now()}, resource.Resource{}, next)
 	if err != nil || !strings.Contains(fmt.Sprint(next.Warnings), "later commits may be missing") {
 		w.t.Errorf("the restore warns %v: %v", next.Warnings, err)
