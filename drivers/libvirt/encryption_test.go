@@ -244,7 +244,10 @@ func TestAnEncryptedCopyThatDoesNotFitFails(t *testing.T) {
 		e.source.sh(t, "umount", dir)
 	})
 	e.createVolume()
-	e.source.sh(t, "mount", "-o", "remount,size=8180k", dir) // The header's chunk has 8192 KiB.
+	// The header's chunk has 8192 KiB. Its end needs data, because a copy that only lacks zeros is complete.
+	file := strings.TrimSpace(e.source.virsh(t, "vol-path", "--pool", "hcp", string(e.volume.Home)+"-data-"+e.volume.Name+".luks"))
+	e.source.sh(t, "dd", "if=/dev/urandom", "of="+file, "bs=1024", "seek=8191", "count=1", "conv=notrunc")
+	e.source.sh(t, "mount", "-o", "remount,size=8180k", dir)
 	from, to := e.source.name+"/hcp", e.source.name+"/small"
 	task, err := e.Driver.(drivers.VolumeMigrator).CopyVolumeTo(t.Context(), tok(e.volume.Home, "copy"), e.volume.Name, from, to)
 	if err == nil && e.await(task, nil).Err == nil {
