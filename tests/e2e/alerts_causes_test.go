@@ -270,6 +270,8 @@ func blockPublishing(m *monitored) func() {
 func rejectSeals(m *monitored) func() {
 	end := m.rejectRows("audit_seals", "false")
 	m.Nodes[0].P.Create(m.t, "unsealed")
+	// A node reuses a slow status for as long as the shipped rule waits, but longer than the shortened one does.
+	m.awaitSeries(fmt.Sprintf(`count(hcp_system_attention{reason="audit_unsealed"}) == %d`, len(m.Nodes)))
 	return end
 }
 
