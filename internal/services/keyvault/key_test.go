@@ -213,8 +213,13 @@ func TestARestoreHoldsThePurgeUntilItIsReviewed(t *testing.T) {
 	w.must(w.Store.Commit(t.Context(), search))
 	w.purgeIn(108 * day)
 	w.expectSealed(id, "versions")
-	cluster.OrphanVolumes, search.Epoch, search.Seq = 0, 1, 1
-	w.must(w.Store.Commit(t.Context(), search))
+	cluster.OrphanVolumes = 0
+	w.Await("the orphan is gone", func() bool { // The node takes the cluster over at any time, which fences an older write.
+		state, err := w.Store.LoadCluster(t.Context(), "cl_1")
+		w.must(err)
+		search.Epoch, search.Seq = state.Epoch, state.Seq
+		return w.Store.Commit(t.Context(), search) == nil
+	})
 	w.purgeIn(108 * day)
 	w.expectSealed(id)
 }
