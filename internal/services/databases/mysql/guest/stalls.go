@@ -131,5 +131,6 @@ func (e *engine) endBlockers(ctx context.Context) error {
 // resumeApplier is needed because a failover waits for every relay log, and vtorc repairs no replica while the primary is dead.
 // vtorc itself leaves an applier stopped if its restart of a blocked replica times out. The receiver must stay as the failover left it.
 func (e *engine) resumeApplier(ctx context.Context) error {
+	e.log.Warn("resuming the replication applier, because a failover would wait for it")
 	return execute(ctx, e.db, "START REPLICA SQL_THREAD")
 }
