@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"slices"
+	"sync"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -12,9 +13,12 @@ import (
 // refers to. Nil means v1.Kinds(). Functions that take documents need no registry, because a document carries its kind.
 type Registry []v1.Kind
 
+// releaseKinds must not be modified. Decoding them takes longer than parsing a manifest.
+var releaseKinds = sync.OnceValue(v1.Kinds)
+
 func (r Registry) orDefault() Registry {
 	if r == nil {
-		return v1.Kinds()
+		return releaseKinds()
 	}
 	return r
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -15,9 +16,12 @@ import (
 // Kinds is the registered kinds, each of which has a view. Nil means v1.Kinds().
 type Kinds []v1.Kind
 
+// releaseKinds must not be modified. Decoding them takes longer than handling a key.
+var releaseKinds = sync.OnceValue(v1.Kinds)
+
 func (ks Kinds) orDefault() Kinds {
 	if ks == nil {
-		ks = v1.Kinds()
+		ks = releaseKinds()
 	}
 	return slices.DeleteFunc(slices.Clone(ks), func(k v1.Kind) bool { return k.OpsScope })
 }
@@ -36,7 +40,12 @@ func (ks Kinds) Find(name string) *View {
 	if v := find(builtInViews(), name); v != nil {
 		return v
 	}
-	return find(ks.Views(), name)
+	for _, k := range ks.orDefault() {
+		if k.Plural == name || k.Name == name {
+			return new((&Kind{k}).View())
+		}
+	}
+	return nil
 }
 
 // ofID returns the kind of a resource, or false for a VM.
