@@ -58,7 +58,7 @@ func moves(b *bench) {
 		run(source, "true")
 		job := w.OpsVerb(vm.ID, "move", v1.MoveRequest{ToCluster: "target"}, within)
 		moving := job.FinishedAt.Sub(job.CreatedAt)
-		out, _ := run(target, "du -m %s", disk)
+		out, _ := run(target, "du -m %s%s*.qcow2", pool, vm.ID) // The name of a moved disk has a suffix for its copy.
 		usedMiB, _ := strconv.Atoi(strings.Fields(out)[0])
 		if usedMiB < gib*512 || usedMiB > gib*512+128 {
 			b.Errorf("%d MiB of data take %d MiB on the target", gib*512, usedMiB)
