@@ -21,7 +21,8 @@ func TestObserverCost(t *testing.T) {
 	}
 	const datastores, sweeps = 1000, 3
 	data := filepath.Join(t.TempDir(), "data")
-	start := func(every time.Duration) kindsNode { return startWithKinds(t, datastoreKinds(&guests{}, every), data) }
+	g := &guests{}
+	start := func(every time.Duration) kindsNode { return startWithKinds(t, datastoreKinds(g, every), data) }
 	n := start(time.Hour)
 	n.ok("ops quota set project demo --security-groups 2000")
 	n.ok("vpc create prod --cidr 10.0.0.0/16")
@@ -46,9 +47,13 @@ func TestObserverCost(t *testing.T) {
 		}
 		n = start(every)
 		<-time.After(kind.DefaultObserveEvery / 2) // The first sweep has ended, and the window ends between two others.
+		g.observations.Store(0)
 		before, window := cpuTime(t), sweeps*kind.DefaultObserveEvery
 		<-time.After(window)
 		percent[every] = 100 * (cpuTime(t) - before).Seconds() / window.Seconds()
+		if got, want := g.observations.Load(), datastores*int64(window/every); got != want {
+			t.Errorf("with an interval of %s, there were %d observations in %s, want %d", every, got, window, want)
+		}
 	}
 	with, without := percent[kind.DefaultObserveEvery], percent[time.Hour]
 	fmt.Printf("result: %d datastores, observed every 30 s: %.2f %% of a core (idle process: %.2f %% with, %.2f %% without)\n",

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -143,6 +144,8 @@ type guests struct {
 	failures  sync.Map // The error with which a VM answers, by its ID.
 	primaries sync.Map // The member that was promoted last, by datastore.
 	dumps     sync.Map // The power state of the primary during the final backup, by datastore.
+
+	observations atomic.Int64 // Those that read all members.
 }
 
 func (g *guests) ping(vm string) error {
@@ -201,6 +204,7 @@ func (g *guests) observe(ctx context.Context, d *datastore, see kind.Sight) (fou
 		}
 		d.Status.Members = append(d.Status.Members, m)
 	}
+	g.observations.Add(1)
 	return found, nil
 }
 
