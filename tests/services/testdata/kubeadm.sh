@@ -56,6 +56,9 @@ join)
   echo '{"cniVersion": "1.0.0", "name": "pods", "type": "bridge", "ipam": {"type": "host-local", "subnet": "10.244.0.0/24"}}' \
     >/etc/cni/net.d/pods.conf
   kubeadm join "$address:6443" --token=$token --discovery-token-unsafe-skip-ca-verification --skip-phases=preflight
-  kubectl --kubeconfig=/etc/kubernetes/kubelet.conf wait "node/$HOSTNAME" --for=condition=Ready --timeout=2m
+  # kubeadm returns when the kubelet has its certificate, which may be before it has registered the node.
+  for state in create condition=Ready; do
+    kubectl --kubeconfig=/etc/kubernetes/kubelet.conf wait "node/$HOSTNAME" --for=$state --timeout=1m
+  done
   ;;
 esac
