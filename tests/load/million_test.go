@@ -13,11 +13,11 @@ func million(b *bench) {
 	b.say("%d VMs on %d hypervisors, filled in %.0f s", n, len(w.sims), now().Sub(began).Seconds())
 	w.bin = currentBin(b) // The release's simulator would drop the data from which it derives statistics.
 	w.simulate(b, w.sims...)
-	b.peakAtRest(w, versionName(0), firstReleaseBin(b))
+	b.peakAtRest(w, versionName(0), firstReleaseBin(b), time.Minute)
 	w.kill(b)
-	b.peakAtRest(w, "current without VM metrics", currentBin(b), "--vm-metrics.disabled")
+	b.peakAtRest(w, "current without VM metrics", currentBin(b), time.Minute, "--vm-metrics.disabled")
 	w.kill(b)
-	b.peakAtRest(w, versionName(1), currentBin(b))
+	b.peakAtRest(w, versionName(1), currentBin(b), idleWindow)
 	b.say("  %.0f actors in memory", w.metrics(b)["hcp_actors"])
 	get, no := paced(b, w, 100, 1000, func(i int) string { return fmt.Sprint("/vms/vm-", i*(n/1000)) })
 	list, none := paced(b, w, 100, 1000, func(int) string { return "/vms?page_size=100" })
@@ -29,8 +29,8 @@ func million(b *bench) {
 	b.page(w, "newest first", "", n)
 }
 
-// peakAtRest starts hcpd, and reports its load and memory a minute after the first scans.
-func (b *bench) peakAtRest(w *world, name, bin string, flags ...string) {
+// peakAtRest starts hcpd, and reports its load during a window after the first scans, and its memory at the end.
+func (b *bench) peakAtRest(w *world, name, bin string, window time.Duration, flags ...string) {
 	w.bin = bin
 	ready, began := w.serve(b, flags...), now()
 	w.awaitFirstLooks(b)
@@ -38,7 +38,7 @@ func (b *bench) peakAtRest(w *world, name, bin string, flags ...string) {
 	if bin == currentBin(b) && !w.awaitMetering(b) {
 		b.say("  metering was still reading the existing VMs during the following measurements")
 	}
-	rest := b.rest(w, time.Minute)
+	rest := b.rest(w, window)
 	present, peak := w.resident(b)
 	b.say("  idle CPU %.0f %% of a core; resident %.0f MiB, %.0f MiB at peak", 100*rest, present, peak)
 }
