@@ -48,7 +48,7 @@ lint: ## lint the Go, shell and Python files added after 99396fb, the web consol
 check: ## run gofmt, vet, staticcheck, the architecture rules and the short tests; installs nothing
 	@deploy/ci/check.sh
 
-bench: ## run the benchmarks and update docs/performance.md (about an hour; SECTION=, BASE=)
+bench: ## run the benchmarks and update docs/performance.md (100 minutes; SECTION=, BASE=)
 	@deploy/ci/bench.sh
 
 chaos: ## kill hcpd 1,020 times under load, then check consistency (40 minutes)

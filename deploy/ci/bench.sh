@@ -41,5 +41,5 @@ fi
 [[ ! " $HCP_BENCH " =~ \ (all|keyvault)\  ]] || install_vault
 [[ ! " $HCP_BENCH " =~ \ (all|queues)\  ]] || without_services rabbitmq-server epmd -- apt_install rabbitmq-server postgresql
 [[ ! " $HCP_BENCH " =~ \ (all|patroni)\  ]] || install_patroni
-go test -count 1 -timeout 2h -v -run '^TestBench$' ./tests/load | { grep --line-buffered -vE '^ *(=== |--- |PASS|ok\s)' || true; }
+go test -count 1 -timeout 4h -v -run '^TestBench$' ./tests/load | { grep --line-buffered -vE '^ *(=== |--- |PASS|ok\s)' || true; }
 [ "$HCP_BENCH" = compare ] || say "updated docs/performance.md"
