@@ -51,7 +51,7 @@ check: ## run gofmt, vet, staticcheck, the architecture rules and the short test
 bench: ## run the benchmarks and update docs/performance.md (100 minutes; SECTION=, BASE=)
 	@deploy/ci/bench.sh
 
-chaos: ## kill hcpd 1,020 times under load, then check consistency (40 minutes)
+chaos: ## kill hcpd 1,020 times under load, then check consistency (25 minutes)
 	@deploy/ci/chaos.sh
 
 failover: ## kill and freeze nodes under load, and report the failover times (30 minutes)
