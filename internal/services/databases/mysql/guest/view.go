@@ -71,7 +71,7 @@ func (v view) withTimes() view {
 	if v.watchedAt == 0 || v.server.version == "" || v.isIsolated() {
 		v.watchedAt = v.now
 	}
-	if v.server.isApplying || !v.server.hasRelayLog || v.isSlow || v.appliedAt == 0 {
+	if v.server.isApplying || !v.server.hasRelayLog || v.appliedAt == 0 {
 		v.appliedAt = v.now
 	}
 	isPrimaryWriting := v.hasOtherPrimary() && v.topology.ranks[v.topology.primary] == writerRank
@@ -90,7 +90,9 @@ func (v view) isStuck() bool {
 	return v.server.applyError != 0 && v.failure.code != 0 && v.now-v.failure.since > retryTime && !v.spec.IsNearlyFull
 }
 
-func (v view) isApplierAbandoned() bool { return v.hasOtherPrimary() && v.now-v.appliedAt > pauseTime }
+func (v view) isApplierAbandoned() bool {
+	return v.hasOtherPrimary() && !v.isSlow && v.now-v.appliedAt > pauseTime
+}
 
 // isStranded reports whether this is a primary that has long been unable to serve, although its replicas may still follow it.
 func (v view) isStranded() bool {

@@ -218,3 +218,20 @@ func TestAnApplierIsResumedOnlyAfterALongStop(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowInspectionDelaysTheResumeOnlyWhileItLasts(t *testing.T) {
+	v := healthy("m2").withTimes()
+	v.server.isApplying, v.server.hasRelayLog = false, true
+	inspect := func(after time.Duration, isSlow bool) bool {
+		v.now += after
+		v.lostAt, v.isSlow = v.now, isSlow
+		v = v.withTimes()
+		return v.isApplierAbandoned()
+	}
+	if inspect(time.Minute, true) {
+		t.Error("the applier is resumed on an earlier answer")
+	}
+	if !inspect(time.Second, false) {
+		t.Error("the applier stays stopped after a slow inspection")
+	}
+}
