@@ -25,7 +25,8 @@ type Engine struct {
 	// control carries the IDs of commands to stop. pwsh exits when it is closed, so it cannot outlive this process.
 	control io.WriteCloser
 	lastID  atomic.Int64
-	wait    func() error
+	// wait returns when pwsh has ended. If it failed, the error holds its exit status and its error output.
+	wait func() error
 }
 
 // Locate returns the path of pwsh: the one on PATH, or else the one that make test-changed installed.
@@ -85,7 +86,13 @@ func Start(path string) (*Engine, error) {
 		"TMPDIR="+dir, "XDG_CACHE_HOME="+dir, "XDG_CONFIG_HOME="+dir, "XDG_DATA_HOME="+dir)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
-	e.wait = sync.OnceValue(func() error { return errors.Join(cmd.Wait(), os.RemoveAll(dir)) })
+	e.wait = sync.OnceValue(func() error {
+		err := cmd.Wait()
+		if err != nil {
+			err = fmt.Errorf("pwsh ended with %w: %s", err, &stderr)
+		}
+		return errors.Join(err, os.RemoveAll(dir))
+	})
 	control, inErr := cmd.StdinPipe()
 	stdout, outErr := cmd.StdoutPipe()
 	if err := errors.Join(inErr, outErr); err != nil {
@@ -96,8 +103,7 @@ func Start(path string) (*Engine, error) {
 	}
 	e.control = control
 	if line, _ := bufio.NewReader(stdout).ReadString('\n'); line != "ready\n" {
-		err := e.Close()
-		return nil, errors.Join(fmt.Errorf("pwsh did not start: %s%s", line, &stderr), err)
+		return nil, errors.Join(fmt.Errorf("pwsh did not start: %s", line), e.Close())
 	}
 	return e, nil
 }

@@ -203,6 +203,21 @@ func TestCloseEndsPwshWhileAScriptRuns(t *testing.T) {
 	}
 }
 
+func TestCommandsTellWhyPwshEnded(t *testing.T) {
+	e, err := Start(Find(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = e.Close() }()
+	e.Run(t.Context(), Command{Version: "2022", Args: Args("[Environment]::FailFast('out of luck')")})
+	_ = e.wait()
+	var stderr strings.Builder
+	code := e.Run(t.Context(), Command{Version: "2022", Args: Args("1"), Stderr: &stderr})
+	if got := stderr.String(); code != Killed || !strings.Contains(got, "signal: aborted") || !strings.Contains(got, "out of luck") {
+		t.Errorf("got %d and %q", code, got)
+	}
+}
+
 func BenchmarkCommand(b *testing.B) {
 	output(b, Command{}, "1")
 	for b.Loop() {

@@ -9,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"unicode/utf16"
 )
 
@@ -128,6 +130,9 @@ func Args(script string) []string {
 
 func (e *Engine) run(ctx context.Context, id int64, script string, c Command) (int, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "unix", e.socket)
+	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist) {
+		err = errors.Join(err, e.Close()) // Nothing listens, so pwsh has ended. Close tells why.
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -50,10 +50,22 @@ public static class Server
             Console.Out.WriteLine("ready");
             using var control = new StreamReader(Console.OpenStandardInput());
             while (control.ReadLine() is string id)
-                if (Running.TryGetValue(long.Parse(id), out var session)) session.Stop();
-            Directory.Delete(Path.GetDirectoryName(path), true);
+                if (Running.TryGetValue(long.Parse(id), out var session)) Background(() => Stop(session));
         }
+        catch (Exception e)
+        {
+            Console.Error.WriteLine(e);
+            Environment.Exit(1);
+        }
+        try { Directory.Delete(Path.GetDirectoryName(path), true); }
         finally { Environment.Exit(0); }
+    }
+
+    // A script that cannot be stopped does no harm, because Go has already closed its connection.
+    static void Stop(Session session)
+    {
+        try { session.Stop(); }
+        catch (Exception e) { Console.Error.WriteLine(e); }
     }
 
     // Scripts run on these threads, so they get the stack size of PowerShell's own pipeline thread.

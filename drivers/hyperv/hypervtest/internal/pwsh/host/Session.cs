@@ -101,7 +101,9 @@ sealed class Session : PSHost
         return exitCode ?? (runspace.SessionStateProxy.GetVariable("?") is false ? 1 : 0);
     }
 
-    internal void Stop() => shell.BeginStop(null, null);
+    // Stop waits for the script to end. BeginStop would do the work on threads of its own, where an
+    // exception cannot be caught and ends the process.
+    internal void Stop() => shell.Stop();
 
     internal bool Lacks(string module) => request.Missing?.Contains(module, StringComparer.OrdinalIgnoreCase) == true;
 
