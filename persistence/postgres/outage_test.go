@@ -141,6 +141,26 @@ func TestABusyPoolSaysSoAndHoldsNobodyElseUp(t *testing.T) {
 	must(t, eventually(t, func() error { _, err := s.LastPosition(t.Context()); return err }))
 }
 
+// A busy node can pause between two reads for longer than a commit may.
+func TestASnapshotOutlastsTheIdleLimitOfACommit(t *testing.T) {
+	t.Parallel()
+	s := open(t, shared.Database(t))
+	limit := func(q sqlstore.Querier) (value string, err error) {
+		err = q.QueryRow(t.Context(), "show idle_in_transaction_session_timeout").Scan(&value)
+		return value, err
+	}
+	var inside string
+	must(t, s.Reads.DB.Snapshot(t.Context(), func(q sqlstore.Querier) (err error) {
+		wait(t, 2*time.Second)
+		inside, err = limit(q)
+		return err
+	}))
+	// The small writes use the same connections.
+	if after, err := limit(s.Reads.DB); inside != "20s" || after != "1500ms" {
+		t.Errorf("the limit is %s in the snapshot and %s after it: %v", inside, after, err)
+	}
+}
+
 func TestAServerWithoutRoomForMoreConnectionsIsNamed(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t, pgtest.Options{Settings: map[string]string{"max_connections": "5", "superuser_reserved_connections": "0", "max_wal_senders": "0"}})

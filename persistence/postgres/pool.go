@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,6 +133,11 @@ func (p *pool) QueryRow(ctx context.Context, query string, args ...any) sqlstore
 	return oneRow{rows, err}
 }
 
+// beginSnapshot lets the transaction be idle for as long as a read may take. It holds no lock that a commit needs, so
+// idleLimit would only fail the reads of a busy node.
+var beginSnapshot = fmt.Sprintf("begin isolation level repeatable read read only; set local idle_in_transaction_session_timeout = %d",
+	readLimit.Milliseconds())
+
 // Snapshot runs fn once, on one connection, in one read transaction.
 func (p *pool) Snapshot(ctx context.Context, fn func(sqlstore.Querier) error) error {
 	var last error
@@ -140,7 +146,7 @@ func (p *pool) Snapshot(ctx context.Context, fn func(sqlstore.Querier) error) er
 		if err != nil {
 			return err
 		}
-		_, last = c.Exec(ctx, "begin isolation level repeatable read read only")
+		_, last = c.Exec(ctx, beginSnapshot)
 		if last == nil {
 			err := fn(querier{c})
 			// What was read was read, however the transaction ends.
