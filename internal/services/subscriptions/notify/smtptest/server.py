@@ -37,7 +37,8 @@ class Handler:
     async def handle_DATA(self, server: Any, session: Any, envelope: Any) -> str:
         if reply := DATA_REPLIES.get(envelope.rcpt_tos[0].partition("@")[0]):
             return reply
-        message: Any = email.message_from_bytes(envelope.content, policy=email.policy.default)
+        policy: Any = email.policy.default  # The stubs of this parameter differ between versions of mypy.
+        message: Any = email.message_from_bytes(envelope.content, policy=policy)
         received = {
             "helo": session.host_name,
             "tls": server.transport.get_extra_info("ssl_object") is not None,
