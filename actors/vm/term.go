@@ -60,10 +60,11 @@ func (t *turn) toDelete(dropVolumes bool) (*hcp.Job, error) {
 	if err != nil {
 		return nil, err
 	}
+	kept, copies := t.jobsBeforeDelete()
 	vm.Lifecycle, vm.Bin = next, nil
 	vm.Desired.Power = hcp.PowerStopped
-	t.CancelAll("deleted")
-	return t.enqueue(hcp.JobDelete, hcp.JobParams{StopMode: hcp.StopForce, DropVolumes: dropVolumes || vm.Cloning}), nil
+	t.CancelExcept("deleted", kept)
+	return t.enqueue(hcp.JobDelete, hcp.JobParams{StopMode: hcp.StopForce, DropVolumes: dropVolumes || vm.Cloning, After: copies}), nil
 }
 
 // toBin puts the VM off and keeps it for a while.
@@ -73,8 +74,9 @@ func (t *turn) toBin(way hcp.DeleteVM) *hcp.Job {
 	vm.Bin = &hcp.Bin{At: t.Now, Until: t.Now.Add(way.Retention), By: t.Call.Actor, DropVolumes: way.DropVolumes}
 	vm.Desired.Power = hcp.PowerStopped
 	vm.Generation++
-	t.CancelAll("binned")
-	return t.enqueue(hcp.JobBin, hcp.JobParams{StopMode: hcp.StopGraceful, StopAnyway: true, DropVolumes: way.DropVolumes})
+	kept, copies := t.jobsBeforeDelete()
+	t.CancelExcept("binned", kept)
+	return t.enqueue(hcp.JobBin, hcp.JobParams{StopMode: hcp.StopGraceful, StopAnyway: true, DropVolumes: way.DropVolumes, After: copies})
 }
 
 // settleBin draws from the end of the job that puts a VM into the bin whether it is there.

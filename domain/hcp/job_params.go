@@ -14,6 +14,8 @@ type JobParams struct {
 	// StopAnyway: a guest that does not shut down in time has its power cut.
 	StopAnyway  bool `json:"stop_anyway,omitempty"`
 	DropVolumes bool `json:"drop_volumes,omitempty"` // delete: the data volumes, too
+	// After are the jobs that were copying the VM's disks when its delete was accepted.
+	After []AwaitedJob `json:"after,omitempty"`
 
 	Volume       VolumeID `json:"volume,omitempty"` // of a job about one
 	VolumeName   string   `json:"volume_name,omitempty"`
@@ -49,4 +51,10 @@ type JobParams struct {
 	HA      bool              `json:"ha,omitempty"`      // set_ha
 
 	Args json.RawMessage `json:"args,omitempty"` // as in Command
+}
+
+// AwaitedJob names a job that another one waits for.
+type AwaitedJob struct {
+	ID   JobID   `json:"id"`
+	Kind JobKind `json:"kind"`
 }

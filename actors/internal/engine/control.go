@@ -30,10 +30,19 @@ func (t *Turn) Cancel(id hcp.JobID) (*hcp.Job, error) {
 
 // CancelAll cancels the queued jobs, and asks the running one to stop.
 func (t *Turn) CancelAll(reason string) {
-	for len(t.Jobs) > 1 {
-		t.cancelQueued(1, reason)
+	t.CancelExcept(reason, nil)
+}
+
+// CancelExcept is CancelAll for every job but the kept ones.
+func (t *Turn) CancelExcept(reason string, kept []hcp.JobID) {
+	for i := 1; i < len(t.Jobs); {
+		if slices.Contains(kept, t.Jobs[i].ID) {
+			i++
+		} else {
+			t.cancelQueued(i, reason)
+		}
 	}
-	if len(t.Jobs) > 0 {
+	if head := t.Head(); head != nil && !slices.Contains(kept, head.ID) {
 		t.cancelHead(reason)
 	}
 }

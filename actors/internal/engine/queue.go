@@ -129,6 +129,7 @@ func (t *Turn) Finish(state hcp.JobState) {
 	job := t.Head()
 	job.State, job.FinishedAt, job.NextAttemptAt = state, t.Now, time.Time{}
 	t.ended(*job)
+	t.passOnExtension()
 	t.Jobs, t.Next = t.Jobs[1:], nil
 	for len(t.Jobs) > 0 {
 		reason := t.rules.Skip(t.Head())
@@ -137,6 +138,19 @@ func (t *Turn) Finish(state hcp.JobState) {
 			return
 		}
 		t.cancelQueued(0, reason)
+	}
+}
+
+// passOnExtension extends the deadlines of the queued jobs by as much as that of the running job was extended. A copy that
+// advances has no limit, and would otherwise leave them no time to run.
+func (t *Turn) passOnExtension() {
+	head := t.Head()
+	extension := head.Deadline.Sub(head.CreatedAt) - t.Policy.JobTimeout
+	for i := 1; i < len(t.Jobs) && extension > 0; i++ {
+		queued := &t.Jobs[i]
+		full := t.Now.Add(t.Policy.JobTimeout)
+		queued.Deadline = Later(queued.Deadline, earlier(queued.Deadline.Add(extension), full))
+		t.Touch(queued)
 	}
 }
 

@@ -30,6 +30,9 @@ func (s *Service) Send(ctx context.Context, a *Attempt, cmd hcp.Command) (answer
 	if err := s.refuseLockedRestart(ctx, cmd); err != nil {
 		return answer, err
 	}
+	if err := s.awaitPendingBackups(ctx, a, cmd); err != nil {
+		return answer, err
+	}
 	if cmd.Unreachable, err = s.isUnreachable(ctx, a, cmd); err != nil {
 		return answer, err
 	}
