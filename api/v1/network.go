@@ -48,6 +48,8 @@ type OpsNetwork struct {
 	On map[hcp.ClusterID]string `json:"on" doc:"Maps each cluster ID to its provider network"`
 	// Unchecked is said once, to whoever publishes it.
 	Unchecked []string `json:"unchecked,omitempty" doc:"Names of the clusters on which the provider network could not be verified"`
+	// MissingOn is said once too.
+	MissingOn []string `json:"missing_on,omitempty" doc:"Hosts that lack the provider network, as CLUSTER/HOST. Only in the response to a change"`
 
 	ServicesOnly bool `json:"services_only,omitempty" doc:"Only the VMs of managed services can use it, and tenants do not see it"`
 }

@@ -10,6 +10,7 @@ type VLANMapping struct {
 	VLAN       int               `json:"vlan"`
 	Clusters   map[string]string `json:"clusters" doc:"The provider network on each cluster, by the cluster's name"`
 	Unchecked  []string          `json:"unchecked,omitempty" doc:"The clusters that could not confirm their provider network. Only in the response to a change"`
+	MissingOn  []string          `json:"missing_on,omitempty" doc:"Hosts that lack the provider network, as CLUSTER/HOST. Only in the response to a change"`
 }
 
 // SetVLANMapping creates or replaces the mapping of a subnet.

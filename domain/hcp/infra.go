@@ -28,6 +28,10 @@ type Cluster struct {
 	// Stopped are VMs that should run but are off, and IOErrors those that are paused by an I/O error.
 	Stopped  VMSample `json:"stopped,omitzero"`
 	IOErrors VMSample `json:"io_errors,omitzero"`
+	// HAErrors are VMs that the hypervisor's high availability has given up on.
+	HAErrors VMSample `json:"ha_errors,omitzero"`
+	// RemovedHosts are no longer in the cluster, although VMs were last seen on them. They count as unreached.
+	RemovedHosts []string `json:"removed_hosts,omitempty"`
 	// StaleSince is set while inventory scans fail. It is the start of the last complete scan, or
 	// when the owner took the cluster if it has completed none.
 	StaleSince time.Time `json:"stale_since,omitzero"`
@@ -107,6 +111,10 @@ type ClusterInfo struct {
 	Networks []string `json:"networks,omitempty"`
 	// UntaggedNetworks are the Networks that cannot be combined with a VLAN tag.
 	UntaggedNetworks []string `json:"untagged_networks,omitempty"`
+	// NetworkGaps lists the reachable hosts that lack one of the Networks, by network.
+	NetworkGaps NetworkGaps `json:"network_gaps,omitempty"`
+	// LocalStorages names the only host of a storage whose own name does not. See IsLocalTo.
+	LocalStorages map[string]string `json:"local_storages,omitempty"`
 	// ImageHosts lists the hosts that can clone an image artifact, for the artifacts that not
 	// every host can. An artifact that lists several templates has one key for each.
 	ImageHosts map[string][]string `json:"image_hosts,omitempty"`

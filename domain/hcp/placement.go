@@ -37,6 +37,7 @@ type Candidate struct {
 	Claimed      Sizes
 	Hosts        []Host
 	ImageHosts   map[string][]string // as in ClusterInfo
+	NetworkGaps  NetworkGaps         // as in ClusterInfo
 	Networks     map[string]Network  // of its zone that the cluster has, by name
 	// FreeGPUs are the devices of the requested pool that a new VM can take, by host.
 	FreeGPUs map[string][]string
@@ -70,7 +71,8 @@ var filters = []struct {
 	{"no_artefact", PlaceRequest.hasImage},
 	{"capability", PlaceRequest.isMet},
 	{"network", func(r PlaceRequest, c Candidate) bool {
-		return !slices.ContainsFunc(r.Networks, func(n string) bool { return c.Networks[n].On[c.Cluster] == "" })
+		return !slices.ContainsFunc(r.Networks, func(n string) bool { return c.Networks[n].On[c.Cluster] == "" }) &&
+			c.hasHost(func(h Host) bool { return r.canRun(c, h) })
 	}},
 	{"labels", func(r PlaceRequest, c Candidate) bool {
 		for k, v := range r.Labels {

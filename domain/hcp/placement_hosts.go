@@ -40,6 +40,12 @@ func (i ClusterInfo) IsReachable(host string) bool {
 	return slices.ContainsFunc(i.Hosts, func(h Host) bool { return h.Name == host && h.Reachable })
 }
 
+// IsLocalTo reports whether a volume's storage is reached through that host alone. Most drivers call such a storage HOST
+// or HOST/POOL.
+func (i ClusterInfo) IsLocalTo(storage, host string) bool {
+	return storage == host || strings.HasPrefix(storage, host+"/") || i.LocalStorages[storage] == host
+}
+
 // templatesOf splits an artifact that lists several templates. The name of a single one may contain a comma.
 func (i ClusterInfo) templatesOf(artefact string) []string {
 	if _, isOne := i.ImageHosts[artefact]; isOne || i.TemplateHosts[artefact] != "" {
@@ -52,9 +58,17 @@ func (i ClusterInfo) templatesOf(artefact string) []string {
 	return templates
 }
 
+// canRun reports whether the host has the request's image and all its networks.
+func (r PlaceRequest) canRun(c Candidate, h Host) bool {
+	isMissing := func(network string) bool {
+		return slices.Contains(c.NetworkGaps.HostsWithout(c.Networks[network].On[c.Cluster]), h.Name)
+	}
+	return r.canClone(c, h) && !slices.ContainsFunc(r.Networks, isMissing)
+}
+
 // isEligible reports whether the host may get the VM, reachability and capacity aside.
 func (r PlaceRequest) isEligible(c Candidate, h Host) bool {
-	return !h.Maintenance && !h.Cordoned && r.canClone(c, h)
+	return !h.Maintenance && !h.Cordoned && r.canRun(c, h)
 }
 
 // hasHost reports whether a host of the cluster passes the test. A cluster that lists no
@@ -63,10 +77,10 @@ func (c Candidate) hasHost(passes func(Host) bool) bool {
 	return len(c.Hosts) == 0 || slices.ContainsFunc(c.Hosts, passes)
 }
 
-// isInService is false if the cluster is in maintenance, or every host that can clone the image is in maintenance or cordoned.
+// isInService is false if the cluster is in maintenance, or every host that can run the VM is in maintenance or cordoned.
 func (r PlaceRequest) isInService(c Candidate) bool {
 	return !c.Maintenance && (c.hasHost(func(h Host) bool { return r.isEligible(c, h) }) ||
-		!c.hasHost(func(h Host) bool { return r.canClone(c, h) }))
+		!c.hasHost(func(h Host) bool { return r.canRun(c, h) }))
 }
 
 // isReachable reports whether the cluster and at least one eligible host respond.

@@ -68,6 +68,7 @@ func (s survey) describe(o options) hcp.ClusterInfo {
 	info := hcp.ClusterInfo{SettleTime: settleTime, ImageFormats: []hcp.ImageFormat{hcp.FormatVHDX, hcp.FormatRaw}}
 	imageHosts := map[string][]string{}
 	serving := 0
+	switches := map[string][]string{}
 	for _, r := range s {
 		f, h := r.value, hcp.Host{Name: r.host.name}
 		if h.Reachable = r.err == nil && f.isServing(); !h.Reachable {
@@ -87,6 +88,7 @@ func (s survey) describe(o options) hcp.ClusterInfo {
 		}
 		info.Capacity = info.Capacity.Plus(own)
 		info.Networks = append(info.Networks, f.Switches...)
+		switches[h.Name] = f.Switches
 		if info.Version == "" {
 			info.Version = fmt.Sprintf("%s (build %d)", f.OS, f.Build)
 		}
@@ -99,6 +101,7 @@ func (s survey) describe(o options) hcp.ClusterInfo {
 	}
 	slices.Sort(info.Networks)
 	info.Networks = slices.Compact(info.Networks)
+	info.NetworkGaps = hcp.FindNetworkGaps(switches)
 	if maps.DeleteFunc(imageHosts, func(_ string, hosts []string) bool { return len(hosts) == serving }); len(imageHosts) > 0 {
 		info.ImageHosts = imageHosts
 	}

@@ -161,6 +161,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	var last error
 	var reached []survey
 	var networks []hostNetworks
+	networksByHost := map[string][]string{}
 	versions := map[string]bool{}
 	uefi, screen, spice := "", "", ""
 	for i, s := range found {
@@ -178,6 +179,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 			info.Hosts[i].Message = "storage: " + hcp.AsError(s.poolErr).Message
 		}
 		reached, networks = append(reached, s), append(networks, s.networks)
+		networksByHost[s.host], _ = networkNames([]hostNetworks{s.networks})
 		info.Warnings = append(info.Warnings, s.warnings...)
 		info.Capacity = info.Capacity.Plus(s.size.capacity)
 		versions[s.kind.version] = true
@@ -200,6 +202,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	}
 	d.surveys.Store(&reached)
 	info.Networks, info.UntaggedNetworks = networkNames(networks)
+	info.NetworkGaps = hcp.FindNetworkGaps(networksByHost)
 	info.Version = strings.Join(sortedKeys(versions), ", ")
 	info.Capabilities = capabilities(uefi, screen, spice)
 	d.addDeviceCapabilities(info.Capabilities, reached)

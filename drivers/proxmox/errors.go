@@ -32,6 +32,7 @@ var (
 	notStopped  = hcp.Errorf(hcp.CodeConflict, "not_stopped", "the VM is not stopped").WithHint("stop it first")
 	runsAlready = hcp.Errorf(hcp.CodeConflict, "already_running", "the VM is already running")
 	lacking     = hcp.Errorf(hcp.CodeConflict, "precondition", "a resource that the VM requires is missing on the hypervisor")
+	noBridge    = hcp.Errorf(hcp.CodeNoCapacity, "no_network", "no host that can take the VM has all its networks")
 	badKey      = hcp.Errorf(hcp.CodeInvalidRequest, "invalid_key", "an SSH key is not valid")
 	silent      = hcp.Errorf(hcp.CodeUnavailable, "agent_silent", "the guest agent is not responding")
 )

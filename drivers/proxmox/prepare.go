@@ -8,6 +8,7 @@ import (
 	"hash/fnv"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -82,7 +83,7 @@ func (d *Driver) Prepare(ctx context.Context, tok drivers.Token, spec drivers.Sp
 		return hcp.ProviderRef{}, err
 	}
 	unfit := map[string]bool{}
-	var why error // of the last node that lacked a storage
+	var why error // of the last node that lacked a storage or a bridge
 	for {
 		node, err := d.place(src, list, spec, id, unfit)
 		if err != nil {
@@ -93,6 +94,9 @@ func (d *Driver) Prepare(ctx context.Context, tok drivers.Token, spec drivers.Sp
 				why = d.checkBlankDiskStorages(ctx, spec, node, list)
 			}
 			if why == nil {
+				why = d.checkBridges(ctx, spec, node)
+			}
+			if why == nil {
 				return hcp.ProviderRef{ID: strconv.Itoa(id), Host: node}, nil
 			}
 		}
@@ -101,6 +105,23 @@ func (d *Driver) Prepare(ctx context.Context, tok drivers.Token, spec drivers.Sp
 			return hcp.ProviderRef{}, fail(ctx.Err(), opRead)
 		}
 	}
+}
+
+// checkBridges fails if the node lacks a bridge of the VM. Proxmox would create the VM there, and fail to start it.
+func (d *Driver) checkBridges(ctx context.Context, spec drivers.Spec, node string) error {
+	if len(spec.Networks) == 0 {
+		return nil
+	}
+	have, err := d.bridges(ctx, node)
+	if err != nil {
+		return fail(err, opRead)
+	}
+	for _, network := range spec.Networks {
+		if bridge, _, _ := strings.Cut(network, ":"); !slices.Contains(have, bridge) {
+			return noBridge.WithCause(fmt.Errorf("node %s does not have the bridge %s, or the account may not use it", node, bridge))
+		}
+	}
+	return nil
 }
 
 // checkStorages fails if a storage that a new machine needs on the node is offline or missing.

@@ -53,6 +53,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	info.Warnings = slices.Concat(d.nodeWarnings(found), d.volumeWarnings(ctx, found), info.Warnings)
 	shared := map[string]bool{}
 	canImport := false
+	bridges := map[string][]string{}
 	for i, n := range nodes {
 		h, own := d.measure(n, looks[i], shared)
 		h.Maintenance = slices.ContainsFunc(found.resources, func(r resource) bool { return r.Node == n.Node && r.isInMaintenance() })
@@ -62,12 +63,16 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 		info.Hosts = append(info.Hosts, h)
 		info.Capacity = info.Capacity.Plus(own)
 		info.Networks = append(info.Networks, looks[i].bridges...)
+		if len(looks[i].bridges) > 0 { // Otherwise the node has not told.
+			bridges[h.Name] = looks[i].bridges
+		}
 		for _, s := range looks[i].stores {
 			canImport = canImport || s.holds("import") && (d.opts.importStorage == "" || d.opts.importStorage == s.Name)
 		}
 	}
 	slices.Sort(info.Networks)
 	info.Networks = slices.Compact(info.Networks)
+	info.NetworkGaps = hcp.FindNetworkGaps(bridges)
 	absent := d.lackedVerbs(rights)
 	if !canImport {
 		absent[hcp.CapImageImport] = "no storage in the cluster accepts image uploads; enable the import content type on one"

@@ -63,6 +63,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 		}
 	}
 	info.Networks, info.Warnings = s.networksIn(at), s.offlineWarnings(at)
+	info.NetworkGaps, info.LocalStorages = s.networkGaps(at), s.localDatastores(at)
 	info.UntaggedNetworks = info.Networks // The port group sets the VLAN.
 	if wrong != nil {
 		for _, f := range wrong.Fields {

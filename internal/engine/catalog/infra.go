@@ -120,6 +120,7 @@ func (p *Picture) Candidates(zones []hcp.Zone) []hcp.Candidate {
 				Maintenance: cl.Maintenance, Frozen: p.frozen[cl.ID], Limit: capacity.Limit, Claimed: capacity.Claimed}
 			if cl.Info != nil {
 				cand.Capabilities, cand.Hosts, cand.ImageHosts = cl.Info.Capabilities, cl.Info.Hosts, cl.Info.ImageHosts
+				cand.NetworkGaps = cl.Info.NetworkGaps
 			}
 			out = append(out, cand)
 		}

@@ -82,4 +82,11 @@ func warnUnchecked(a *command.App, n v1.OpsNetwork) {
 	if len(n.Unchecked) > 0 {
 		a.Warn("could not verify that the network exists on these clusters: " + strings.Join(n.Unchecked, ", "))
 	}
+	warnMissing(a, n.MissingOn)
+}
+
+func warnMissing(a *command.App, hosts []string) {
+	if len(hosts) > 0 {
+		a.Warn("these hosts lack the provider network, and get none of its VMs until you add it: " + strings.Join(hosts, ", "))
+	}
 }

@@ -85,6 +85,7 @@ func vlanSet(a *command.App, subnets command.WordsFunc) *cobra.Command {
 		if len(mapping.Unchecked) > 0 {
 			a.Warn("could not verify that the provider network exists on these clusters: " + strings.Join(mapping.Unchecked, ", "))
 		}
+		warnMissing(a, mapping.MissingOn)
 		return command.Changed(a, "vlan", args[0], "set", key, vlanListing, mapping, err)
 	}
 	return cmd

@@ -30,9 +30,9 @@ func (s *handlers) updateNetwork(c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	var unchecked []string
+	var doubts wireDoubts
 	if in.Clusters != nil {
-		if n.On, unchecked, err = remap(s.Server, c, n, *in.Clusters); err != nil {
+		if n.On, doubts, err = remap(s.Server, c, n, *in.Clusters); err != nil {
 			return rest.Answer{}, err
 		}
 	}
@@ -47,7 +47,7 @@ func (s *handlers) updateNetwork(c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	view := networkView(s.Server, c, n)
-	view.Unchecked = unchecked
+	view.Unchecked, view.MissingOn = doubts.unchecked, doubts.missingOn
 	defer s.Catalog.Networks.Forget()
 	return s.Commit(c, rest.Change{
 		Records: []persistence.RecordChange{rec},
@@ -104,7 +104,7 @@ func withAllocationRange(n hcp.Network, addresses *hcp.AddressRange) (hcp.Networ
 // remap returns the mappings that a request names. It checks only the new and changed ones, so that a cluster which has
 // lost its provider network or was deleted does not block the update.
 func remap(s *rest.Server, c *rest.Call, n hcp.Network, named map[string]string) (on map[hcp.ClusterID]string,
-	unchecked []string, err error) {
+	doubts wireDoubts, err error) {
 	defer func(target string) { c.Target = target }(c.Target)
 	old, kept := n.On, map[hcp.ClusterID]string{}
 	for id, there := range old {
@@ -115,7 +115,7 @@ func remap(s *rest.Server, c *rest.Call, n hcp.Network, named map[string]string)
 	}
 	var clusters map[hcp.ClusterID]hcp.Cluster
 	if n.On, clusters, err = providerNetworks(c, named); err != nil {
-		return nil, nil, err
+		return nil, doubts, err
 	}
 	for id, cl := range clusters {
 		if n.On[id] == old[id] {
@@ -123,15 +123,15 @@ func remap(s *rest.Server, c *rest.Call, n hcp.Network, named map[string]string)
 			delete(n.On, id)
 			delete(clusters, id)
 		} else if kept[id] != "" {
-			return nil, nil, repeatedCluster(cl)
+			return nil, doubts, repeatedCluster(cl)
 		}
 	}
 	if err := n.Check(); err != nil {
-		return nil, nil, err
+		return nil, doubts, err
 	}
-	if unchecked, err = checkWires(s, c, n, clusters); err != nil {
-		return nil, nil, err
+	if doubts, err = checkWires(s, c, n, clusters); err != nil {
+		return nil, doubts, err
 	}
 	maps.Copy(kept, n.On)
-	return kept, unchecked, checkNoOverlap(s, c, n)
+	return kept, doubts, checkNoOverlap(s, c, n)
 }

@@ -13,10 +13,17 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
+// wireDoubts is what checkWires accepts with a warning.
+type wireDoubts struct {
+	unchecked []string // clusters
+	missingOn []string // hosts, as CLUSTER/HOST
+}
+
 // checkWires asks each cluster of a network whether it has what the network is to be
 // there. It looks now: the operator may have made it a moment ago. A cluster that cannot
 // tell is named.
-func checkWires(s *rest.Server, c *rest.Call, n hcp.Network, clusters map[hcp.ClusterID]hcp.Cluster) (unchecked []string, err error) {
+func checkWires(s *rest.Server, c *rest.Call, n hcp.Network, clusters map[hcp.ClusterID]hcp.Cluster) (wireDoubts, error) {
+	var doubts wireDoubts
 	for _, id := range slices.Sorted(maps.Keys(clusters)) {
 		name := clusters[id].Name
 		var info hcp.ClusterInfo
@@ -27,13 +34,16 @@ func checkWires(s *rest.Server, c *rest.Call, n hcp.Network, clusters map[hcp.Cl
 		plain, _, _ := strings.Cut(n.On[id], ":")
 		switch {
 		case err == nil && info.LacksNetwork(n.On[id]):
-			return nil, unknownNetwork(clusters[id], n.On[id], info)
+			return doubts, unknownNetwork(clusters[id], n.On[id], info)
 		case err != nil || !slices.Contains(info.Networks, n.On[id]) && !slices.Contains(info.Networks, plain):
-			unchecked = append(unchecked, name)
+			doubts.unchecked = append(doubts.unchecked, name)
+		}
+		for _, host := range info.NetworkGaps.HostsWithout(n.On[id]) {
+			doubts.missingOn = append(doubts.missingOn, name+"/"+host)
 		}
 	}
-	slices.Sort(unchecked)
-	return unchecked, nil
+	slices.Sort(doubts.unchecked)
+	return doubts, nil
 }
 
 // unknownNetwork explains why a cluster cannot attach VMs to a network, and what to configure instead.

@@ -107,7 +107,7 @@ func (s *handlers) createNetwork(c *rest.Call) (rest.Answer, error) {
 	if err := n.Check(); err != nil {
 		return rest.Answer{}, err
 	}
-	unchecked, err := checkWires(s.Server, c, n, clusters)
+	doubts, err := checkWires(s.Server, c, n, clusters)
 	if err != nil {
 		return rest.Answer{}, err
 	}
@@ -125,7 +125,7 @@ func (s *handlers) createNetwork(c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	view := networkView(s.Server, c, n)
-	view.Unchecked = unchecked
+	view.Unchecked, view.MissingOn = doubts.unchecked, doubts.missingOn
 	defer s.Catalog.Networks.Forget()
 	return s.Commit(c, rest.Change{
 		Records: []persistence.RecordChange{rec},

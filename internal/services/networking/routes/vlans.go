@@ -104,9 +104,11 @@ func (s *handlers) setVLAN(c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	view := vlanView(v, subnet, clusters)
-	if view.Unchecked, err = checkWires(s.Server, c, hcp.Network{On: on}, clusters); err != nil {
+	doubts, err := checkWires(s.Server, c, hcp.Network{On: on}, clusters)
+	if err != nil {
 		return rest.Answer{}, err
 	}
+	view.Unchecked, view.MissingOn = doubts.unchecked, doubts.missingOn
 	return s.commitVLAN(c, subnet, commit, http.StatusOK, view)
 }
 
