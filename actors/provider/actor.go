@@ -187,6 +187,7 @@ type Actor struct {
 
 	first      firstLook
 	reach      hcp.Reachability
+	removed    removedHosts
 	wasUp      bool // what the last event said, also that of an earlier activation
 	isReachNew bool // it is to be stored
 	isReachOut bool // it is being stored

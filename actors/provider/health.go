@@ -92,6 +92,7 @@ func (a *Actor) onProbed(m probed) {
 	a.nextProbe = now.Add(a.deps.Policy.ProbeInterval)
 	m.info.ProbedAt = now
 	a.deps.Settled(a.id, m.info.SettleTime)
+	a.setRemoved(a.removedAfter(&m.info))
 	keep := func(c *hcp.Cluster) { c.SetInfo(m.info) }
 	switch {
 	case changed(a.cluster.Info, &m.info):
@@ -100,7 +101,8 @@ func (a *Actor) onProbed(m probed) {
 		a.commit(persistence.Commit{}, keep, nil) // no news, but placement reads it
 	}
 	before, wasDown, isFirst := a.reach, !a.reach.Reachable, !a.isAsked()
-	a.setReach(hcp.Reachability{Reachable: true, LastGoodAt: now, ChangedAt: now, Unreached: unreachedOf(m.info)}, nil)
+	unreached := append(unreachedOf(m.info), a.removed.names...)
+	a.setReach(hcp.Reachability{Reachable: true, LastGoodAt: now, ChangedAt: now, Unreached: unreached}, nil)
 	if wasDown {
 		a.breaker = newBreaker()
 		if !isFirst || !a.isSweeping && !a.first.isOver { // the first list may be out, or here

@@ -64,6 +64,7 @@ func (a *Actor) onLoaded(m loaded) {
 		a.isLoaded = true
 		a.cluster, a.epoch, a.seq = m.state.Cluster, m.state.Epoch, m.state.Seq
 		a.stored, a.wasUp = m.seen, m.reach.Reachable
+		a.removed.names = a.cluster.RemovedHosts
 		if !a.cluster.Deleted {
 			// The claim fences every older activation before the first provider call.
 			a.isClaiming = true
