@@ -190,6 +190,10 @@ type Observation struct {
 	IOError bool
 	// HAManaged is set if the hypervisor's own high availability restarts the machine.
 	HAManaged bool
+	// HAFailed is set if that high availability has given up on the machine, and leaves it as it is.
+	HAFailed bool
+	// Crashed is set if the machine is off because its process died or its guest panicked.
+	Crashed bool
 	// HostBoot is the current boot of the machine's host. Get and Inventory report the same.
 	HostBoot hcp.HostBoot
 	// StoppedByHost is set if the machine is off because its host shut it down in order to

@@ -52,6 +52,7 @@ func (a *Actor) onSwept(s sweep) {
 			a.judge(vm, &o, s.began)
 		}
 	}
+	a.storeRemovedHosts(s, at)
 	a.judgeGroups(s, at)
 	a.storeHalted(s, at)
 	a.checkCounterparts(s)
@@ -132,11 +133,11 @@ func (a *Actor) judge(vm hcp.VM, o *drivers.Observation, at time.Time) {
 }
 
 func needsRestart(vm hcp.VM, o drivers.Observation) bool {
-	return vm.WantsAutoRestart() && NextRun(vm.LastRun, o).Interrupted
+	return vm.WantsAutoRestart() && RunAfter(vm, o).Interrupted
 }
 
 func needsNotice(vm hcp.VM, o drivers.Observation, at time.Time) bool {
-	return o.Power != vm.Power || o.IOError || len(vm.Conditions) > 0 || wantsReconcile(vm) ||
+	return o.Power != vm.Power || o.IOError || o.HAFailed || len(vm.Conditions) > 0 || wantsReconcile(vm) ||
 		vm.AutoRestart && NextRun(vm.LastRun, o) != vm.LastRun || vm.HasDriftToReport(new(ObservedOf(o, at)))
 }
 

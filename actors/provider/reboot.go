@@ -35,6 +35,20 @@ func NextRun(last hcp.LastRun, o drivers.Observation) hcp.LastRun {
 	return hcp.LastRun{}
 }
 
+// HasCrashed reports whether an observation shows a crash that the VM's record does not know yet. The hypervisor keeps
+// reporting a crash until the next start, and each one counts once.
+func HasCrashed(vm hcp.VM, o drivers.Observation) bool {
+	return o.Crashed && (vm.Power == hcp.PowerRunning || vm.Power == hcp.PowerPaused)
+}
+
+// RunAfter is NextRun, and also counts a crash as an interruption.
+func RunAfter(vm hcp.VM, o drivers.Observation) hcp.LastRun {
+	if HasCrashed(vm, o) && !o.HAManaged {
+		return hcp.LastRun{Host: o.Ref.Host, Boot: o.HostBoot, Interrupted: true, Crashed: true}
+	}
+	return NextRun(vm.LastRun, o)
+}
+
 // mayRestart reports whether nothing holds back the automatic restart of a VM on a host. No job is
 // created before that, because it would reach its deadline during a long maintenance.
 func (a *Actor) mayRestart(vm hcp.VM, host string) bool {

@@ -26,8 +26,8 @@ func (t *turn) reconcile() (changed bool) {
 	}
 	switch vm.Reconcile.OfPower() {
 	case hcp.DriftAccept:
-		if vm.WantsAutoRestart() && vm.LastRun != (hcp.LastRun{}) {
-			return false // Its host stopped it, which is nobody's decision to keep it off.
+		if vm.WantsAutoRestart() && vm.LastRun != (hcp.LastRun{}) || vm.HasCondition(hcp.ConditionHAError) {
+			return false // Its host or a fault stopped it, which is nobody's decision to keep it off.
 		}
 		vm.Desired.Power = vm.Power
 		vm.Generation++

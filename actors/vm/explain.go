@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/actors/internal/engine"
@@ -237,8 +238,10 @@ func (s Sight) atRest(x *hcp.Explanation, known hcp.Known) {
 			x.Summary += "; " + c.Message
 		}
 	}
+	hasHAError := st.VM.HasCondition(hcp.ConditionHAError)
+	isExplained := hasHAError || st.VM.HasCondition(hcp.ConditionCrashed) || st.VM.HasCondition(rebootCondition)
 	for _, d := range known.Drift() {
-		if d.Field != "machine" {
+		if d.Field != "machine" && (d.Field != "power" || !isExplained) {
 			x.Summary += fmt.Sprintf("; its %s was changed outside HCP: desired %s, actual %s (%s)", d.Field, d.Desired, d.Observed, d.Policy)
 		}
 	}
@@ -253,10 +256,13 @@ func (s Sight) atRest(x *hcp.Explanation, known hcp.Known) {
 	if isPartlyRestored {
 		x.MayDo = append(x.MayDo, "recover the VM: this keeps its disks as they are, and gives up the rollback")
 	}
+	if remedy := hcp.AsOperator + hcp.HAErrorRemedy; hasHAError && !slices.Contains(x.MayDo, remedy) {
+		x.MayDo = append(x.MayDo, remedy)
+	}
 	power := known.View().Power
 	for _, kind := range []hcp.JobKind{hcp.JobStart, hcp.JobStop, hcp.JobReboot, hcp.JobResume} {
 		isUnsure := kind == hcp.JobResume && power == hcp.PowerUnknown
-		if !isMissing && !isUnsure && !isPartlyRestored && hcp.JudgeVerb(kind, st.VM.Lifecycle, power) == nil {
+		if !isMissing && !isUnsure && !isPartlyRestored && !hasHAError && hcp.JudgeVerb(kind, st.VM.Lifecycle, power) == nil {
 			x.MayDo = append(x.MayDo, kind.Word()+" the VM")
 		}
 	}

@@ -34,6 +34,8 @@ func (t *turn) switched() {
 	vm.CreateIntent, vm.SentRefs, vm.LateUntil = false, nil, zeroTime
 	vm.ClearCondition("missing")
 	vm.ClearCondition(hcp.ConditionIOError)
+	vm.ClearCondition(hcp.ConditionCrashed)
+	vm.ClearCondition(hcp.ConditionHAError)
 	vm.Generation++
 	t.Commit.DropObserved = append(t.Commit.DropObserved, vm.ID)
 	if vm.IsOnSubnet() { // Its NICs may have changed between OVN and a VLAN.

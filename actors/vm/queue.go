@@ -87,7 +87,7 @@ func (t *turn) Ending(job *hcp.Job) {
 	if !isOutdated(job) {
 		t.settleLateCalls(job)
 	}
-	if job.Params.Trigger == hcp.JobTriggerHostReboot && (job.Cancel != nil || job.Abandoned != nil) {
+	if job.IsAutoRestart() && (job.Cancel != nil || job.Abandoned != nil) {
 		t.cancelRestart()
 	}
 }

@@ -31,9 +31,7 @@ func (t *turn) stateEvents() {
 	case vm.Power != t.old.Power && vm.Power == hcp.PowerRunning:
 		t.effect(hcp.EventVMStarted, job, change)
 	case vm.Power != t.old.Power && vm.Power == hcp.PowerStopped:
-		if vm.LastRun.Interrupted {
-			change.Reason = hcp.JobTriggerHostReboot
-		}
+		change.Reason = t.interruption()
 		t.effect(hcp.EventVMStopped, job, change)
 	case vm.HasCondition(hcp.ConditionIOError) && !t.old.HasCondition(hcp.ConditionIOError):
 		change.Reason = hcp.ConditionIOError
@@ -42,6 +40,10 @@ func (t *turn) stateEvents() {
 		data := &events[len(events)-1].Data
 		data.OldState, data.NewState = oldState, newState
 	case newState != oldState && vm.Power != t.old.Power && !vm.HasCondition("missing"):
+		t.effect(hcp.EventResourceUpdated, job, change)
+	}
+	if vm.HasCondition(hcp.ConditionHAError) && !t.old.HasCondition(hcp.ConditionHAError) {
+		change.Reason = hcp.ConditionHAError
 		t.effect(hcp.EventResourceUpdated, job, change)
 	}
 	if vm.Power != t.old.Power && vm.HasCondition("missing") && vm.Power == hcp.PowerUnknown {
@@ -60,8 +62,8 @@ func (t *turn) driftEvents() {
 				continue
 			}
 			data := hcp.EventData{Drift: &d}
-			if d.Field == "power" && vm.LastRun.Interrupted {
-				data.Reason = hcp.JobTriggerHostReboot
+			if d.Field == "power" {
+				data.Reason = t.interruption()
 			}
 			t.effect(typ, t.causingJob(), data)
 		}

@@ -35,7 +35,7 @@ type CreateVM struct {
 	Power              hcp.Power         `json:"power,omitempty" enum:"running,stopped" doc:"Desired power state after creation. Defaults to running"`
 	PlacementGroup     string            `json:"placement_group,omitempty" ref:"placement-group" doc:"Name or ID of an affinity or anti-affinity placement group"`
 	PlaceLabels        map[string]string `json:"place_labels,omitempty" doc:"Placement constraints, such as {\"disk\":\"nvme\"}. The zone lists the available labels"`
-	AutoRestart        *bool             `json:"auto_restart,omitempty" doc:"Restart the VM if a reboot of its host stops it. Defaults to true"`
+	AutoRestart        *bool             `json:"auto_restart,omitempty" doc:"Restart the VM if a crash or a reboot of its host stops it. Defaults to true"`
 }
 
 // UpdateVM changes the fields that are present. Labels replace the whole set, except in a merge patch.
@@ -46,7 +46,7 @@ type UpdateVM struct {
 	DeletionProtection *bool              `json:"deletion_protection,omitempty" reset:"false"`
 	ExpiresAt          *string            `json:"expires_at,omitempty" reset:"" doc:"When the VM expires (RFC 3339). If empty, it never expires"`
 	Reconcile          *hcp.Reconcile     `json:"reconcile,omitempty" reset:"{}" doc:"How HCP reconciles changes made to the VM outside HCP"`
-	AutoRestart        *bool              `json:"auto_restart,omitempty" reset:"true" doc:"Restart the VM if a reboot of its host stops it"`
+	AutoRestart        *bool              `json:"auto_restart,omitempty" reset:"true" doc:"Restart the VM if a crash or a reboot of its host stops it"`
 }
 
 // StopVM says how to stop. An absent body is a graceful stop of 60 seconds.

@@ -28,14 +28,32 @@ func (b HostBoot) Follows(earlier HostBoot) bool {
 type LastRun struct {
 	Host string   `json:"host,omitempty"`
 	Boot HostBoot `json:"boot,omitzero"`
-	// Interrupted is set once the VM has been seen off on a later boot of that host.
+	// Interrupted is set once the VM has been seen off on a later boot of that host, or with Crashed.
 	Interrupted bool `json:"interrupted,omitempty"`
+	// Crashed says that the VM's own process failed, and not its host.
+	Crashed bool `json:"crashed,omitempty"`
 }
 
-// WantsAutoRestart reports whether HCP restarts the VM if a reboot of its host stops it.
+// Trigger is the JobParams.Trigger of the start that follows an interruption.
+func (r LastRun) Trigger() string {
+	if r.Crashed {
+		return JobTriggerCrash
+	}
+	return JobTriggerHostReboot
+}
+
+// WantsAutoRestart reports whether HCP restarts the VM if a crash or a reboot of its host stops it.
 func (v VM) WantsAutoRestart() bool {
 	return v.AutoRestart && v.Lifecycle == LifecycleActive && v.Desired.Power == PowerRunning
 }
 
 // JobTriggerHostReboot is the JobParams.Trigger of a start that follows a reboot of the VM's host.
 const JobTriggerHostReboot = "host_reboot"
+
+// JobTriggerCrash is the JobParams.Trigger of a start that follows a crash of the VM.
+const JobTriggerCrash = "crash"
+
+// IsAutoRestart reports whether HCP started the job because of the VM's setting auto_restart.
+func (j Job) IsAutoRestart() bool {
+	return j.Params.Trigger == JobTriggerHostReboot || j.Params.Trigger == JobTriggerCrash
+}

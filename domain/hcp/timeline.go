@@ -137,6 +137,8 @@ func (j Job) Remedies() []string {
 	case j.Kind.IsForOperators():
 	case j.State == JobNeedsAttention && j.Phase == PhaseUndo:
 		may = append(may, "resume the job's rollback")
+	case j.Error != nil && j.Error.Reason == ConditionHAError:
+		may = append(may, AsOperator+HAErrorRemedy)
 	case j.Kind == JobAdopt:
 		may = append(may, "as operator: adopt the VM again")
 	case j.Kind == JobClone:

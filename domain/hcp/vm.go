@@ -266,6 +266,16 @@ type Condition struct {
 // storage is full or failing.
 const ConditionIOError = "io_error"
 
+// ConditionCrashed is the type of the condition of a VM that is off because it crashed.
+const ConditionCrashed = "crashed"
+
+// ConditionHAError is the type of the condition of a VM that the hypervisor's high availability has given up on.
+// It is also the reason of the errors that follow from that.
+const ConditionHAError = "ha_error"
+
+// HAErrorRemedy says how an operator ends ConditionHAError.
+const HAErrorRemedy = "run hcpctl vm ha disable, correct the cause, start the VM, and enable HA again"
+
 // Sealed is ciphertext. It marshals to base64 and cannot print.
 type Sealed []byte
 

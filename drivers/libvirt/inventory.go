@@ -78,6 +78,7 @@ func observe(h *host, dom golibvirt.Domain, f facts, state, reason int32) driver
 		Ref: hcp.ProviderRef{ID: formatUUID(dom.UUID), Host: h.name}, VM: f.mark.ID, Name: dom.Name,
 		Power: powerOf(state, reason), VCPUs: f.vcpus, MemoryMiB: f.memoryMiB, DiskGiB: f.diskGiB, Disks: f.disks,
 		Installation: f.mark.Installation, IOError: state == statePaused && reason == pausedIOError, Retired: f.retired != nil,
+		Crashed: state == stateShutoff && reason == shutoffCrashed,
 	}
 }
 
@@ -194,7 +195,7 @@ func (d *Driver) sweep(ctx context.Context, h *host, mayMigrate func(sighting)) 
 		}
 		state, reason := intParam(rec.Params, "state.state"), intParam(rec.Params, "state.reason")
 		if state == stateShutoff {
-			reason = shutoffReason(saved[rec.Dom.UUID])
+			reason = shutoffReason(reason, saved[rec.Dom.UUID])
 		}
 		out = append(out, observe(h, rec.Dom, f, state, reason))
 		o := &out[len(out)-1]

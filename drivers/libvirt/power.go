@@ -25,7 +25,9 @@ const (
 	pausedIOError = 5
 	pausedCrashed = 10
 
-	shutoffSaved = 5 // its memory is kept in a file
+	shutoffCrashed = 3 // QEMU ended without a shutdown, or the guest panicked.
+	shutoffSaved   = 5 // its memory is kept in a file
+	shutoffDaemon  = 8 // libvirtd killed a QEMU that it could not reconnect to.
 )
 
 func powerOf(state, reason int32) hcp.Power {
@@ -52,9 +54,13 @@ func isCrashed(state, reason int32) bool {
 	return state == stateCrashed || state == statePaused && reason == pausedCrashed
 }
 
-func shutoffReason(isSaved bool) int32 {
-	if isSaved {
+// shutoffReason reduces libvirt's reason to shutoffSaved, shutoffCrashed or 0.
+func shutoffReason(reason int32, isSaved bool) int32 {
+	switch {
+	case isSaved:
 		return shutoffSaved
+	case reason == shutoffCrashed, reason == shutoffDaemon:
+		return shutoffCrashed
 	}
 	return 0
 }
@@ -68,7 +74,7 @@ func domainState(ctx context.Context, p *place) (state, reason int32, err error)
 			return [2]int32{s, r}, err
 		}
 		has, err := lv.DomainHasManagedSaveImage(p.dom, 0)
-		return [2]int32{s, shutoffReason(has == 1)}, err
+		return [2]int32{s, shutoffReason(r, has == 1)}, err
 	})
 	return pair[0], pair[1], err
 }

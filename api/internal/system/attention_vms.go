@@ -26,6 +26,7 @@ func haltedVMs(c hcp.Cluster) (list []v1.Attention) {
 		"HCP powers it off unless a freeze prevents that; to use this copy, roll the move back")
 	add(c.OverdueMoves, "moves_unconfirmed", "waiting for over a week for a move to be confirmed",
 		"confirm the move or roll it back; until then the VM holds capacity on two clusters")
+	add(c.HAErrors, "vms_ha_error", "in the error state of the hypervisor's high availability", hcp.HAErrorRemedy)
 	add(c.IOErrors, "vms_io_error", "paused by an I/O error", "free space on the storage or repair it, then run hcpctl vm resume")
 	add(c.Stopped, "vms_not_running", "stopped, although the desired state is running",
 		"start the VM, or keep it off with hcpctl vm update --on-power-drift accept")

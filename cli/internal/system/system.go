@@ -173,7 +173,7 @@ func firstLook(a *command.App, t v1.Attention) []string {
 			return []string{"job", "list", "--target", t.Subject}
 		}
 		fallthrough
-	case "vms_io_error", "vms_not_running", "vms_missing", "retired_vms_running", "moves_unconfirmed":
+	case "vms_io_error", "vms_ha_error", "vms_not_running", "vms_missing", "retired_vms_running", "moves_unconfirmed":
 		return []string{"vm", "explain", t.Subject}
 	}
 	for _, s := range a.Services {

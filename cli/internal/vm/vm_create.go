@@ -59,7 +59,7 @@ func vmCreate(a *command.App) *cobra.Command {
 	cmd.Flags().StringVar(&f.description, "description", "", "description of the VM")
 	cmd.Flags().BoolVar(&f.stopped, "stopped", false, "do not start the VM")
 	cmd.Flags().BoolVar(&f.protect, "protect", false, "enable deletion protection")
-	cmd.Flags().BoolVar(&f.noAutoRestart, "no-auto-restart", false, "do not restart the VM after a reboot of its host")
+	cmd.Flags().BoolVar(&f.noAutoRestart, "no-auto-restart", false, "do not restart the VM after a crash or a host reboot")
 	cmd.Flags().BoolVar(&f.secureBoot, "secure-boot", false, "enforce Secure Boot (requires a UEFI image)")
 	cmd.Flags().BoolVar(&f.tpm, "tpm", false, "add a virtual TPM 2.0 (requires a UEFI image)")
 	cmd.Flags().StringVar(&f.expires, "expires", "", "expiry, as a duration from now or a timestamp")

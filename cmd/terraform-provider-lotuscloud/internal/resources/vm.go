@@ -41,7 +41,7 @@ func vmArguments() []object.Field {
 			Doc: "The desired power state. A paused or suspended VM counts as running, and an expired VM is not started again."},
 		{Name: "reconcile_power", Default: "report", Enum: []string{"report", "revert", "accept"},
 			Doc: "What HCP does if the power state is changed on the hypervisor or in the guest."},
-		{Name: "auto_restart", Kind: object.Bool, Default: true, Doc: "Restart the VM if a reboot of its host stops it."},
+		{Name: "auto_restart", Kind: object.Bool, Default: true, Doc: "Restart the VM if a crash or a reboot of its host stops it."},
 		{Name: "deletion_protection", Kind: object.Bool, Doc: "Refuse to destroy or replace the VM."},
 		{Name: "expires_at", Same: sameExpiry, Doc: "When the VM expires (RFC 3339). HCP stops it then, and deletes it 24 hours later."},
 		{Name: "nics", Kind: object.Objects, Use: object.OptionalComputed, Same: sameNICs, Recheck: recheckNICs,
