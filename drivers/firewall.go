@@ -21,3 +21,17 @@ type FirewallSetter interface {
 // ApplyFirewall gives the driver of a cluster the firewall that the store has for a VM, and returns the result of
 // SetFirewall. Only the cluster's owner may call it.
 type ApplyFirewall func(ctx context.Context, cluster hcp.ClusterID, vm hcp.VMID, d FirewallSetter) (wait time.Duration, err error)
+
+type firewallChangesKey struct{}
+
+// WithFirewallChanges makes SetFirewall describe each change that it sends to note.
+func WithFirewallChanges(ctx context.Context, note func(change string)) context.Context {
+	return context.WithValue(ctx, firewallChangesKey{}, note)
+}
+
+// NoteFirewallChange passes a change on to the function of WithFirewallChanges, if there is one.
+func NoteFirewallChange(ctx context.Context, change string) {
+	if note, isSet := ctx.Value(firewallChangesKey{}).(func(string)); isSet {
+		note(change)
+	}
+}

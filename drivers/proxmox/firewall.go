@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -119,7 +120,7 @@ func (w *firewallWriter) write(ctx context.Context, method string, params url.Va
 	if err := w.reload(ctx, w.m, w.vm); err != nil {
 		return err
 	}
-	w.wrote()
+	w.wrote(ctx, describeWrite(method, path, params))
 	err := w.api.change(ctx, method, w.m.path(append([]string{"firewall"}, path...)...), params, nil)
 	if e := classify(err, opChange); e != nil && (e.Code == hcp.CodePreconditionFailed || e.Reason == exists.Reason) {
 		return busy.WithCause(err)
@@ -127,7 +128,19 @@ func (w *firewallWriter) write(ctx context.Context, method string, params url.Va
 	return fail(err, opChange)
 }
 
-func (w *firewallWriter) wrote() {
+// describeWrite leaves out the digest, which only ties the request to what was read.
+func describeWrite(method string, path []string, params url.Values) string {
+	parts := []string{method, strings.Join(path, "/")}
+	for _, key := range slices.Sorted(maps.Keys(params)) {
+		if key != "digest" {
+			parts = append(parts, key+"="+params.Get(key))
+		}
+	}
+	return strings.Join(parts, " ")
+}
+
+func (w *firewallWriter) wrote(ctx context.Context, change string) {
+	drivers.NoteFirewallChange(ctx, change)
 	w.writes++
 	w.firewalls.forget(w.m.id)
 }
@@ -164,7 +177,7 @@ func (w *firewallWriter) setOnNICs(ctx context.Context, f hcp.Firewall, key, val
 		return nil
 	}
 	if key == "firewall" {
-		w.wrote()
+		w.wrote(ctx, "turn on the firewall of the NICs")
 	}
 	if err := w.update(ctx, w.m, w.vm, changes); err != nil || len(changes(w.m.conf)) == 0 {
 		return err

@@ -185,6 +185,14 @@ func repairFirewall(w firewallWorld) {
 	control(w.t, w.World, "edit_firewall", jsonMap{"vmid": w.vmid("db-1"), "options": jsonMap{"enable": "0"},
 		"rules": []jsonMap{{"type": "in", "action": "ACCEPT", "enable": "1"}}})
 	harness.Eventually(w.t, time.Minute, "the drift is repaired", func() string { return w.differs("db-1", fromWeb("")) })
+	// PV5: the repair left no trace.
+	harness.Eventually(w.t, time.Minute, "the repair is reported", func() string {
+		events := string(w.Ops.Get("/v1/ops/events?type=" + string(hcp.EventDriftRepaired)).Body)
+		if strings.Count(events, `"field":"firewall"`) != 1 || !strings.Contains(events, "PUT options enable=1") {
+			return events
+		}
+		return ""
+	})
 }
 
 func turnFirewallOff(w firewallWorld) {

@@ -86,7 +86,8 @@ func Types() Catalog {
 		operator(hcp.EventClusterOwnerChanged, "Another node took over a cluster, or gave it back.", "old_node", "new_node", "reason"),
 		operator(hcp.EventHostCordoned, "A host was cordoned, so it gets no new VMs.", "host", "reason"),
 		operator(hcp.EventHostUncordoned, "A host was uncordoned.", "host"),
-		operator(hcp.EventDriftRepaired, "Objects at the network, DNS or object storage provider differed from the database and were repaired. The log names them."),
+		operator(hcp.EventDriftRepaired, "Objects at the network, DNS or object storage provider, or the firewall of a VM, "+
+			"differed from the database and were repaired. The log names them.", "drift"),
 		operator(hcp.EventOrphansFound, "The network, DNS or object storage provider has objects of this installation that the database has no record of. The log names them."),
 		operator(hcp.EventProviderHealth, "The health of a network, DNS, object storage or backup provider changed. The reason is healthy, degraded or failing.", "reason"),
 		operator(hcp.EventSecurityAlert, "Authentication failed repeatedly, an operator role was granted, break-glass access was activated, "+

@@ -4,6 +4,7 @@ package firewalls
 
 import (
 	"context"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"reflect"
@@ -14,6 +15,7 @@ import (
 	"github.com/lotuscloud/hcp/drivers"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -25,6 +27,11 @@ type Service struct {
 	// Send routes a command to the owner of its cluster.
 	Send          func(context.Context, hcp.Command) (hcp.Answer, error)
 	DriftInterval time.Duration
+	Log           *slog.Logger
+	IDs           ident.Source
+	// PublishEvents and CountRepair are called for each firewall that was changed outside HCP and has been repaired.
+	PublishEvents func()
+	CountRepair   func()
 
 	turns drivers.Turns // by VM
 	tried map[hcp.VMID]attempt
@@ -55,13 +62,17 @@ func (s *Service) Apply(ctx context.Context, cluster hcp.ClusterID, id hcp.VMID,
 	case k.VM.Cluster != cluster || w.Digest == "":
 		return 0, hcp.Errorf(hcp.CodeProviderUnavailable, "busy", "the VM is being created, moved or deleted")
 	}
-	wait, failure := d.SetFirewall(ctx, id, hcp.ProviderRef{ID: k.VM.Ref.ID, Host: k.CurrentHost()}, w.Firewall)
+	var changes []string
+	noting := drivers.WithFirewallChanges(ctx, func(change string) { changes = append(changes, change) })
+	wait, failure := d.SetFirewall(noting, id, hcp.ProviderRef{ID: k.VM.Ref.ID, Host: k.CurrentHost()}, w.Firewall)
 	if failure == nil && w.Obstacle != "" {
 		failure = networking.Unenforceable(k.VM.Name, w.Obstacle)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
+	wasInForce := false
 	err = s.update(ctx, id, func(state networking.FirewallState) networking.FirewallState {
+		wasInForce = state.Digest == w.Digest
 		switch {
 		case failure != nil:
 			state.Digest, state.Fault = "", faultOf(id, failure, state.Fault, s.Clock.Now())
@@ -75,6 +86,9 @@ func (s *Service) Apply(ctx context.Context, cluster hcp.ClusterID, id hcp.VMID,
 		}
 		return state
 	})
+	if wasInForce && len(changes) > 0 && k.VM.Activity == "" { // A job may have replaced the VM or its NICs.
+		s.reportRepair(ctx, k.VM, changes)
+	}
 	if failure != nil {
 		return 0, failure
 	}

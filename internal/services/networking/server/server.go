@@ -30,7 +30,16 @@ func open(d service.Deps) (service.Instance, error) {
 		}
 		return false, setup.SettleReleases(ctx)
 	}
-	walls := &firewalls.Service{Syncer: d.Syncer, Clock: d.Clock, DriftInterval: d.Config.DriftInterval, Send: sender(d)}
+	walls := &firewalls.Service{
+		Syncer:        d.Syncer,
+		Clock:         d.Clock,
+		DriftInterval: d.Config.DriftInterval,
+		Send:          sender(d),
+		Log:           d.Log,
+		IDs:           d.IDs,
+		PublishEvents: d.PublishEvents,
+		CountRepair:   func() { d.Observer.DriftRepaired(string(network.Service)) },
+	}
 	repair := func(ctx context.Context) (more bool, err error) {
 		if isObserving, err := d.IsObserving(ctx); err != nil || isObserving {
 			return false, err
