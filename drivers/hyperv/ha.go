@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -89,7 +90,25 @@ func (d *Driver) checkFailover(ctx context.Context, v *vm) error {
 	if why := cmp.Or(d.hardwareObstacle(v, h), v.failoverObstacle(h, disks)); why != "" {
 		return drivers.CannotProtect(errors.New(why))
 	}
-	return nil
+	return d.checkOtherNodes(ctx, v)
+}
+
+// checkOtherNodes fails unless another node of the failover cluster responds and has the VM's switches.
+func (d *Driver) checkOtherNodes(ctx context.Context, v *vm) error {
+	var obstacles []string
+	for _, r := range d.survey(ctx) {
+		lacked := slices.IndexFunc(v.NICs, func(n nic) bool { return n.Switch != "" && !r.value.hasSwitch(n.Switch) })
+		switch {
+		case r.host == v.host:
+		case r.err != nil || !r.value.isServing() || !r.value.IsClusterNode:
+			obstacles = append(obstacles, r.host.name+" is not a working node of the failover cluster")
+		case lacked >= 0:
+			obstacles = append(obstacles, fmt.Sprintf("%s has no virtual switch %q", r.host.name, v.NICs[lacked].Switch))
+		default:
+			return nil
+		}
+	}
+	return drivers.CannotProtect(errors.New(cmp.Or(strings.Join(obstacles, "; "), "the endpoint lists no other node")))
 }
 
 // failoverObstacle says what another node would lack to start the VM, or is empty. The cluster itself only warns of it.

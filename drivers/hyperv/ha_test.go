@@ -90,3 +90,13 @@ func TestAVMWithoutARoleIsRetiredAndDeletedButNotMigrated(t *testing.T) {
 	}
 	l.until(drivers.NoteAlreadyAbsent, func() (drivers.Task, error) { return l.d.Delete(t.Context(), v.tok, v.ref) })
 }
+
+// PV1: a role was added although no other node had the VM's switch.
+func TestHANeedsAnotherNodeWithTheVMsSwitch(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, hypervtest.Options{Hosts: 2, Cluster: true})
+	v := l.created(l.onHost(0))
+	l.setHA(v, false)
+	l.Edit(func(w *hypervtest.World) { w.Hosts[1].Switches = []string{"Other"} })
+	l.wantUnprotectable(v, "has no virtual switch")
+}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -114,8 +115,8 @@ func (d *Driver) pingAgent(ctx context.Context, m *machine) bool {
 	return d.api.call(ctx, exchange{method: http.MethodPost, path: m.path("agent", "ping")}) == nil
 }
 
-// checkFreeze reports whether the guest was frozen for the snapshot, and thaws it if Proxmox could not. The task's log
-// mentions the freeze only if it failed. Only recent versions also mention that it was skipped, hence the ping.
+// checkFreeze reports whether the guest was frozen for the snapshot, and thaws it if Proxmox could not. Only recent
+// versions log that the freeze was skipped, hence the ping.
 func (d *Driver) checkFreeze(ctx context.Context, m *machine, t taken) (wasFrozen bool, err error) {
 	const startsBefore = 60 // The task waits up to ten seconds for the VM's lock before it records the time.
 	tasks, err := d.api.tasks(ctx, m.node, url.Values{"source": {"all"}, "vmid": {m.id}, "typefilter": {"qmsnapshot"},
@@ -130,7 +131,7 @@ func (d *Driver) checkFreeze(ctx context.Context, m *machine, t taken) (wasFroze
 	if containsAny(lines, "guest-fsfreeze-thaw problems") {
 		return false, d.thaw(ctx, m)
 	}
-	if !containsAny([]string{t.Description}, agentResponded) || containsAny(lines, "freez") {
+	if !containsAny([]string{t.Description}, agentResponded) || slices.ContainsFunc(lines, isFailedFreeze) {
 		return false, nil
 	}
 	var node struct {
@@ -140,6 +141,12 @@ func (d *Driver) checkFreeze(ctx context.Context, m *machine, t taken) (wasFroze
 		return false, surelyNot(err)
 	}
 	return isAtLeast(node.Version, 9, 1), nil // Earlier versions may log nothing when the agent refuses to freeze.
+}
+
+// isFailedFreeze reports whether a line of a snapshot's log says that the freeze failed or was skipped. Those messages
+// differ between versions, so every mention counts except the announcement that libpve-guest-common-perl 6.0.3 has added.
+func isFailedFreeze(line string) bool {
+	return strings.Contains(line, "freez") && strings.TrimSpace(line) != "freeze guest filesystem"
 }
 
 // thaw works over SSH, because the API call needs a privilege that HCP has no other use for.

@@ -106,6 +106,7 @@ func TestADiskWithoutSnapshotsRulesOutAnExportOfTheOthers(t *testing.T) {
 	l.expectCause(err, ".raw")
 }
 
+// PV2: the announcement of a freeze, which current versions log, counted as its failure.
 func TestAnExportIsQuiescedOnlyIfTheFreezeWorked(t *testing.T) {
 	for _, trouble := range []string{"", "no_agent", "pause", "refuse_freeze", "fail_thaw", "agent=1,freeze-fs=0"} {
 		l := newSSHLab(t)

@@ -38,7 +38,48 @@ func (d *Driver) checkHA(ctx context.Context, m *machine) error {
 	if blockers := m.haBlockers(list); len(blockers) > 0 {
 		return drivers.CannotProtect(errors.New(strings.Join(blockers, "; ")))
 	}
-	return nil
+	var obstacles []string
+	for _, r := range list {
+		if r.Type != "node" || r.Node == m.node {
+			continue
+		}
+		blockers, err := d.takeoverBlockers(ctx, m, r, list)
+		if err != nil {
+			return surelyNot(err)
+		}
+		if len(blockers) == 0 {
+			return nil
+		}
+		obstacles = append(obstacles, blockers...)
+	}
+	return drivers.CannotProtect(errors.New("no other node can start the VM: " + strings.Join(obstacles, "; ")))
+}
+
+// takeoverBlockers applies the checks of a migration of the stopped VM, apart from those about copying its disks.
+func (d *Driver) takeoverBlockers(ctx context.Context, m *machine, node resource, list []resource) ([]string, error) {
+	host := node.Node
+	switch {
+	case !d.opts.allows(host):
+		return []string{"the cluster option nodes excludes node " + host}, nil
+	case node.Status == "offline" || !d.answers(ctx, host):
+		return []string{fmt.Sprintf("node %s is unreachable", host)}, nil
+	}
+	if err := m.mustRest(); err != nil { // Proxmox refuses the precondition of a locked VM.
+		return nil, err
+	}
+	var p precondition
+	if err := d.api.get(ctx, m.path("migrate"), url.Values{"target": {host}}, &p); err != nil {
+		return nil, fail(err, opRead)
+	}
+	found := p.targetBlockers(host)
+	for _, check := range []func(context.Context, *machine, string, []resource) ([]string, error){d.storageBlockers, d.bridgeBlockers} {
+		more, err := check(ctx, m, host, list)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, more...)
+	}
+	return found, nil
 }
 
 // SetHA implements drivers.HASetter. It sends only parameters that Proxmox VE 8 and 9 have in common.
@@ -47,6 +88,8 @@ func (d *Driver) SetHA(ctx context.Context, tok drivers.Token, ref hcp.ProviderR
 		switch retired := isRetired(m.conf.tags()); {
 		case isOn && retired:
 			return drivers.Task{}, drivers.Retired()
+		case isOn && s.HA.State == haStateError:
+			return drivers.Task{}, d.explainHAError(ctx, m)
 		case isOn == s.HA.Managed.isSet() && !retired: // A retired VM's resource is ignored only until a rollback.
 			return drivers.Finished(drivers.NoteAlreadyThere), nil
 		}

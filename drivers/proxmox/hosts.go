@@ -131,5 +131,5 @@ func (d *Driver) sweepHosts(ctx context.Context, seen []sighting) error {
 			s.HAManaged, s.HostBoot, s.StoppedByHost = managed[s.Ref.ID], boot, s.Power == hcp.PowerStopped && stopped[s.Ref.ID]
 		}
 	})
-	return nil
+	return d.sweepHAErrors(ctx, seen)
 }

@@ -43,6 +43,7 @@ func (d *Driver) look(ctx context.Context, ref hcp.ProviderRef) (drivers.Observa
 		return drivers.Observation{}, nil, err
 	}
 	o.Power, o.IOError, o.HAManaged, o.LockedBy = s.power(), s.QMP == qmpIOError, s.HA.Managed.isSet(), m.lockedBy()
+	o.HAFailed = s.HA.State == haStateError
 	maxAge := bootKnownFor
 	if o.Power == hcp.PowerStopped { // With an outdated boot, it would seem to have shut itself down.
 		maxAge = 0

@@ -98,7 +98,6 @@ func (d *Driver) checkMigration(ctx context.Context, m *machine, host string) er
 // blockers follows prepare in qemu-server's QemuMigrate.pm.
 func (p precondition) blockers(host string) (found []string) {
 	add := func(format string, args ...any) { found = append(found, fmt.Sprintf(format, args...)) }
-	target := p.NotAllowed[host]
 	for _, device := range p.LocalResources {
 		if !slices.Contains(p.Mapped, device) {
 			add("the VM uses the local device %s", device)
@@ -106,11 +105,17 @@ func (p precondition) blockers(host string) (found []string) {
 			add("the mapped device %s can migrate only while the VM is stopped", device)
 		}
 	}
+	return append(found, p.targetBlockers(host)...)
+}
+
+// targetBlockers names what the host lacks, and the HA rules that exclude it.
+func (p precondition) targetBlockers(host string) (found []string) {
+	target := p.NotAllowed[host]
 	if missing := slices.Concat(target.Storages, target.Devices); len(missing) > 0 {
-		add("node %s does not have %s", host, joinNames(missing))
+		found = append(found, fmt.Sprintf("node %s does not have %s", host, joinNames(missing)))
 	}
 	for _, rule := range target.HARules {
-		add("an HA %s rule keeps the VM off node %s", rule.Cause, host)
+		found = append(found, fmt.Sprintf("an HA %s rule keeps the VM off node %s", rule.Cause, host))
 	}
 	return found
 }

@@ -25,6 +25,9 @@ func (d *Driver) Start(ctx context.Context, tok drivers.Token, ref hcp.ProviderR
 		if s.power() == hcp.PowerRunning {
 			return drivers.Finished(drivers.NoteAlreadyRunning), nil
 		}
+		if s.HA.State == haStateError {
+			return drivers.Task{}, d.explainHAError(ctx, m)
+		}
 		if t, is := d.underWay(ctx, m, opTaskStart, "qmstart", "hastart", "qmresume"); is {
 			return t, nil
 		}
@@ -62,6 +65,9 @@ func (d *Driver) Stop(ctx context.Context, tok drivers.Token, ref hcp.ProviderRe
 		}
 		if t, is := d.underWay(ctx, m, opTaskStop, "qmstop"); is {
 			return t, nil
+		}
+		if m.conf.isLocked() { // The task would only fail.
+			return drivers.Task{}, m.busy()
 		}
 		var params url.Values
 		if !isHA { // a graceful stop holds the machine's lock for a minute

@@ -2,7 +2,6 @@ package proxmox
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"regexp"
 	"slices"
@@ -222,9 +221,6 @@ func (d *Driver) judgeDelete(ctx context.Context, t taskID, done drivers.TaskSta
 		"the hypervisor reported the VM as deleted, but it still exists")}, nil
 }
 
-var haError = hcp.Errorf(hcp.CodeConflict, "ha_error", "the VM is in the error state of the hypervisor's high availability (HA) manager").
-	WithHint("ask the operator to clear the HA error state on the hypervisor")
-
 // judgeHA: the task of a machine under high availability only asks the manager,
 // which acts seconds later.
 func (d *Driver) judgeHA(ctx context.Context, t taskID, done drivers.TaskStatus) (drivers.TaskStatus, error) {
@@ -243,8 +239,8 @@ func (d *Driver) judgeHA(ctx context.Context, t taskID, done drivers.TaskStatus)
 	if s.power() == want {
 		return done, nil
 	}
-	if s.HA.State == "error" {
-		return drivers.TaskStatus{State: drivers.TaskFailed, Err: haError.WithCause(errors.New("HA resource vm:" + t.id + " is in error state"))}, nil
+	if s.HA.State == haStateError {
+		return drivers.TaskStatus{State: drivers.TaskFailed, Err: d.explainHAError(ctx, m)}, nil
 	}
 	return drivers.TaskStatus{State: drivers.TaskRunning}, nil
 }

@@ -79,7 +79,7 @@ func clusterResources(c *call) (any, error) {
 				entry["pool"] = m.pool
 			}
 			if m.isHA {
-				entry["hastate"] = "started"
+				entry["hastate"] = m.managerState()
 			}
 			list = append(list, entry)
 		}
@@ -227,7 +227,7 @@ func listNetworks(c *call) (any, error) {
 		list = append(list, map[string]any{"iface": "eno1", "type": "eth", "active": 1, "exists": 1, "method": "manual", "priority": 3})
 	}
 	if t := c.args["type"]; t == "" || slices.Contains([]string{"bridge", "any_bridge", "any_local_bridge", "include_sdn"}, t) {
-		for i, name := range []string{"vmbr0", "vmbr1"} {
+		for i, name := range c.nodes[c.args["node"]].bridges() {
 			if c.mayAny("/sdn/zones/localnetwork/"+name, "SDN.Audit", "SDN.Use") {
 				list = append(list, map[string]any{"iface": name, "type": "bridge", "active": 1, "autostart": 1, "bridge_ports": "eno1", "method": "static",
 					"bridge_vlan_aware": 1, "priority": 4 + i})

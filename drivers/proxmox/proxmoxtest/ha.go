@@ -27,7 +27,7 @@ func deleteHA(c *call) (any, error) {
 	if err != nil {
 		return nil, died("cannot delete service '%s', not HA managed!", c.args["sid"])
 	}
-	m.isHA, m.haResource = false, nil
+	m.isHA, m.haResource, m.hasHAError = false, nil, false
 	return nil, nil
 }
 
@@ -73,6 +73,14 @@ func (c *call) configureHA(m *machine) error {
 
 func (m *machine) haState() string { return cmp.Or(m.haResource["state"], "started") }
 
+// managerState is the state in the HA manager's status. The configuration of the resource has only the requested one.
+func (m *machine) managerState() string {
+	if m.hasHAError {
+		return "error"
+	}
+	return m.haState()
+}
+
 func (m *machine) hasHAResource() bool { return m != nil && (m.isHA || m.haResource != nil) }
 
 func (m *machine) showHA() map[string]string {
@@ -106,4 +114,28 @@ func listHA(c *call) (any, error) {
 		}
 	}
 	return list, nil
+}
+
+// PinHA adds a strict node-affinity rule that keeps a VM on its node.
+func (s *Server) PinHA(vmid int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.machines[vmid].haNode = s.machines[vmid].node
+}
+
+// RecoverHA does what the HA manager does once it has fenced a VM's node. It does not check the target first, so it may
+// fail to start the VM there, and then sets the state error.
+func (s *Server) RecoverHA(vmid int, target string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.machines[vmid]
+	s.halt(m)
+	s.move(m, target)
+	err := s.checkBridges(m)
+	m.hasHAError = err != nil
+	if err == nil {
+		s.boot(m)
+	}
+	manager := s.asRoot(target, map[string]string{})
+	s.end(manager.begin("qmstart", itoa(vmid), vmid), err)
 }

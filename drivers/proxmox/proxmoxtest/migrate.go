@@ -67,12 +67,15 @@ func migratable(c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	allowed, notAllowed, disks := []string{}, map[string]map[string][]string{}, []map[string]any{}
+	allowed, notAllowed, disks := []string{}, map[string]map[string][]any{}, []map[string]any{}
 	for _, n := range c.names {
 		if n == m.node {
 			continue
 		}
-		notAllowed[n] = map[string][]string{}
+		notAllowed[n] = map[string][]any{}
+		if m.haNode != "" && m.haNode != n {
+			notAllowed[n]["blocking-ha-resources"] = []any{map[string]string{"sid": "vm:" + itoa(m.id), "cause": "node-affinity"}}
+		}
 		for _, st := range c.storagesOf(m) {
 			if !st.isOn(n) {
 				notAllowed[n]["unavailable_storages"] = append(notAllowed[n]["unavailable_storages"], st.name)

@@ -104,6 +104,7 @@ func oobVerbs() map[string]func(*Server, simapi.OOBRequest, *machine) *simapi.Er
 		"io_error":       set(func(m *machine) { m.hasIOError = m.isRunning }),
 		"no_agent":       set(func(m *machine) { m.hasNoAgent = true }),
 		"refuse_freeze":  set(func(m *machine) { m.refusesFreeze = true }),
+		"fail_save":      set(func(m *machine) { m.failsToSave = true }),
 		"fail_thaw":      set(func(m *machine) { m.failsToThaw = true }),
 		// The task of the latest snapshot was killed while it created or deleted it.
 		"kill_snapshot": set(func(m *machine) {

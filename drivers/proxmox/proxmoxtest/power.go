@@ -62,6 +62,9 @@ func startVM(c *call) (any, error) {
 			if err := c.checkStart(m); err != nil {
 				return err
 			}
+			if err := c.checkBridges(m); err != nil {
+				return err
+			}
 			c.boot(m)
 			return nil
 		})
@@ -274,6 +277,10 @@ func suspendVM(c *call) (any, error) {
 		if m.isHA {
 			return died("Cannot suspend HA managed VM to disk")
 		}
+		if m.failsToSave { // RunState.pm keeps the lock after any failed save.
+			m.config["lock"] = "suspending"
+			return died("unable to save VM state and RAM - Error while writing VM state: No space left on device")
+		}
 		c.hangUpOn(m.id)
 		m.isRunning, m.isPaused, m.pid = false, false, 0
 		m.config["lock"], m.config["vmstate"] = "suspended", fmt.Sprintf("%s:%d/vm-%[2]d-state-suspend.raw", c.Storage, m.id)
@@ -378,7 +385,7 @@ func currentStatus(c *call) (any, error) {
 	a := c.status(m)
 	a["ha"] = map[string]any{"managed": 0}
 	if m.isHA {
-		a["ha"] = map[string]any{"managed": 1, "state": m.haState(), "group": nil}
+		a["ha"] = map[string]any{"managed": 1, "state": m.managerState(), "group": nil}
 	}
 	if m.config["agent"] != "" {
 		a["agent"] = 1

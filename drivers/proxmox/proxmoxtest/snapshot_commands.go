@@ -206,8 +206,15 @@ func (s *Server) qm(node string, vmid int, isUnlock bool) error {
 func (m *machine) freezeAndThaw(t *task, isVersion8 bool) {
 	switch {
 	case !m.isRunning:
+		return
 	case strings.Contains(m.config["agent"], "freeze-fs=0"):
 		t.lines = append(t.lines, "skipping guest filesystem freeze - disabled in VM options")
+		return
+	case !isVersion8 && !m.hasNoAgent: // libpve-guest-common-perl 6.0.3 announces both, whatever their results.
+		t.lines = append(t.lines, "freeze guest filesystem")
+		defer func() { t.lines = append(t.lines, "thaw guest filesystem") }()
+	}
+	switch {
 	case m.refusesFreeze && isVersion8: // Before 9.0.23, qemu-server ignores an error that the agent returns.
 	case m.refusesFreeze:
 		t.lines = append(t.lines, "unable to freeze guest fs - fsfreeze hook has failed with status 1")

@@ -63,6 +63,9 @@ type node struct {
 	memoryMiB int64
 	diskGiB   int64 // of its local storage
 
+	// ownBridges exist on this node, in addition to those that every node has.
+	ownBridges []string
+
 	bootedAt time.Time
 	downAt   time.Time
 	// listRaces is how many of the next listings of its VMs meet one that is being destroyed.
@@ -130,7 +133,10 @@ type machine struct {
 	pid                    int
 	ip                     string
 	pool                   string
-	haHolds                bool // The HA manager leaves migration requests in its queue.
+	failsToSave            bool   // A suspend to disk fails.
+	hasHAError             bool   // The HA manager has given up on it.
+	haNode                 string // The only node of a strict node-affinity rule.
+	haHolds                bool   // The HA manager leaves migration requests in its queue.
 	isHA                   bool
 	haResource             map[string]string // as it was set through the API; nil has the defaults
 	made                   time.Time

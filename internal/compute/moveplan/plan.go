@@ -82,6 +82,9 @@ func (p *planner) checkState() {
 	case p.vm.Counterpart != nil:
 		p.block("move_unconfirmed", "an earlier move is unconfirmed; confirm it or roll it back")
 	}
+	if o := p.VM.Observed; o != nil && o.HAManaged {
+		p.warn("ha", "the moved VM is not under the hypervisor's high availability; run hcpctl vm ha enable after the move")
+	}
 	if p.vm.Flavor.GPUs > 0 {
 		p.block(hcp.ReasonHasGPU, "a VM with a GPU cannot be moved")
 	}

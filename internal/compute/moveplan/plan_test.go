@@ -105,6 +105,15 @@ func TestBlockersAndWarnings(t *testing.T) {
 	}
 }
 
+// PV8: the plan did not say that the VM loses its high availability.
+func TestAVMUnderHAGetsAWarning(t *testing.T) {
+	f := movable()
+	f.VM.Observed = &hcp.Observed{HAManaged: true}
+	if got := reasons(moveplan.Make(f).Warnings); got != "ha" {
+		t.Errorf("the warnings are %q", got)
+	}
+}
+
 func TestGuestDrivers(t *testing.T) {
 	for _, c := range []struct {
 		os     hcp.OSKind
