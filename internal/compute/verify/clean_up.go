@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,16 @@ func (l *lab) cleanUp(ctx context.Context) error {
 		return nil
 	})
 	for _, m := range []*machine{l.second, l.main} {
-		note("VM "+l.specOf(m).Name, l.removeMachine(ctx, m))
+		stuck, err := l.removeMachine(ctx, m)
+		name := "VM " + l.specOf(m).Name
+		if len(stuck) < 2 {
+			note(name, err)
+			continue
+		}
+		errs = append(errs, err)
+		for _, ref := range stuck {
+			left = append(left, name+" with the provider ID "+ref.ID)
+		}
 	}
 	if l.disks() != nil {
 		for _, v := range []*volume{l.loose[1], l.loose[0], l.second.volume, l.main.volume} {
@@ -44,7 +54,8 @@ func (l *lab) cleanUp(ctx context.Context) error {
 }
 
 // removeMachine deletes the VMs that have the machine's marker, and otherwise the files of an interrupted create.
-func (l *lab) removeMachine(ctx context.Context, m *machine) error {
+// It returns the VMs that are left.
+func (l *lab) removeMachine(ctx context.Context, m *machine) (stuck []hcp.ProviderRef, _ error) {
 	ctx = l.about(ctx, m)
 	remove := func(tok drivers.Token) (drivers.Task, error) { return l.Driver.Delete(ctx, tok, m.ref) }
 	hasExisted := false
@@ -53,17 +64,20 @@ func (l *lab) removeMachine(ctx context.Context, m *machine) error {
 		if err != nil || len(refs) == 0 {
 			return err
 		}
-		m.ref, hasExisted = refs[0], true
-		return inOrder(
-			func() error { return l.stop(ctx, m) },
-			func() error { return l.do(ctx, m.id, remove) },
-			func() error { return notYet("the hypervisor reported the VM as deleted, but it still exists") },
-		)
+		hasExisted, stuck = true, nil
+		var errs []error
+		for _, m.ref = range refs { // One that cannot be removed does not keep the others.
+			err := inOrder(func() error { return l.stop(ctx, m) }, func() error { return l.do(ctx, m.id, remove) })
+			if err != nil {
+				stuck, errs = append(stuck, m.ref), append(errs, err)
+			}
+		}
+		return cmp.Or(errors.Join(errs...), notYet("the hypervisor reported the VM as deleted, but it still exists"))
 	})
 	if err != nil || hasExisted {
-		return err
+		return stuck, err
 	}
-	return l.removeRemains(ctx, m)
+	return nil, l.removeRemains(ctx, m)
 }
 
 // removeRemains asks each host to delete a VM that does not exist. A driver whose creates can leave files chooses the same

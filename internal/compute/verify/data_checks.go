@@ -139,7 +139,10 @@ func (l *lab) withSecond(ctx context.Context, change func(*drivers.Spec), use fu
 	return inOrder(
 		func() error { return l.create(ctx, m, spec) },
 		func() error { return use(l.about(ctx, m)) },
-		func() error { return l.removeMachine(ctx, m) },
+		func() error {
+			_, err := l.removeMachine(ctx, m)
+			return err
+		},
 	)
 }
 

@@ -112,6 +112,9 @@ func (l *lab) run(ctx context.Context) {
 	}
 	for i, c := range checks {
 		l.report(ctx, c)
+		if c.name == string(hcp.CapMigrateDisk) {
+			l.repeatSkipped(ctx, checks, hcp.CapMigrate, hcp.CapHA)
+		}
 		l.update(func(p *Progress) { p.Percent = 100 * (i + 1) / (len(checks) + 1) })
 	}
 	for _, name := range l.otherCapabilities(checks) {
@@ -119,6 +122,23 @@ func (l *lab) run(ctx context.Context) {
 	}
 	if l.Write {
 		l.report(ctx, cleanUp)
+	}
+}
+
+// repeatSkipped runs the checks of those capabilities again if they were skipped, and replaces their results.
+func (l *lab) repeatSkipped(ctx context.Context, checks []check, capabilities ...hcp.Capability) {
+	for _, c := range checks {
+		isSkipped := func(r v1.VerificationCheck) bool { return r.Name == c.name && r.Result == v1.CheckSkipped }
+		wasSkipped := false
+		if slices.Contains(capabilities, hcp.Capability(c.name)) {
+			l.update(func(p *Progress) {
+				wasSkipped = slices.ContainsFunc(p.Checks, isSkipped)
+				p.Checks = slices.DeleteFunc(slices.Clone(p.Checks), isSkipped)
+			})
+		}
+		if wasSkipped {
+			l.report(ctx, c)
+		}
 	}
 }
 

@@ -31,11 +31,11 @@ func writeChecks() []check {
 		capability(hcp.CapCopyVolumes, (*lab).copyDetached, hcp.CapDisks),
 		capability(hcp.CapCopyAttachedVolumes, (*lab).copyAttached, hcp.CapDisks),
 		capability(hcp.CapPinHost, (*lab).pinHost),
-		// A class may be on shared storage, which lets the next two run.
-		capability(hcp.CapMigrateVolumes, (*lab).migrateVolume, hcp.CapDisks),
-		capability(hcp.CapMigrateDisk, (*lab).migrateDisk),
+		// The first two may need shared storage, which the other two can take the VM away from, or bring it to.
 		capability(hcp.CapMigrate, (*lab).migrate),
 		capability(hcp.CapHA, (*lab).setHA),
+		capability(hcp.CapMigrateVolumes, (*lab).migrateVolume, hcp.CapDisks),
+		capability(hcp.CapMigrateDisk, (*lab).migrateDisk),
 		capability(hcp.CapNICs, (*lab).changeNICs),
 		capability(hcp.CapPause, (*lab).pause),
 		capability(hcp.CapSuspend, (*lab).suspend),
@@ -132,7 +132,10 @@ func (l *lab) createMain(ctx context.Context) error {
 	if l.broken != "" {
 		return skipped(l.broken)
 	}
-	_ = l.cleanUp(ctx) // The last cleanup reports what is left.
+	if err := l.cleanUp(ctx); err != nil && l.mayHaveWritten { // Another VM would get the same name and marker.
+		l.broken = "the run stopped writing, because it could not remove what it had created"
+		return fmt.Errorf("%s: %w", l.broken, err)
+	}
 	l.mayHaveWritten = true
 	l.update(func(p *Progress) { p.Left = nil })
 	err := l.create(ctx, l.main, l.specOf(l.main))
