@@ -34,7 +34,7 @@ type Drain struct {
 
 // DrainVM is what a drain does with one VM.
 type DrainVM struct {
-	ID          hcp.VMID      `json:"id,omitempty" doc:"An unmanaged VM has none, nor has an image that only this host provides"`
+	ID          hcp.VMID      `json:"id,omitempty" doc:"An unmanaged VM has none, nor has an image or an independent volume that only this host has"`
 	Name        string        `json:"name"`
 	Project     hcp.ProjectID `json:"project,omitempty"`
 	ProjectName string        `json:"project_name,omitempty"`

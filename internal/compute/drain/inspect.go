@@ -16,7 +16,7 @@ import (
 
 // inspection is what a host has besides the VMs of a survey.
 type inspection struct {
-	// ignored never migrate.
+	// ignored never migrate. Those that hold a tenant's data on the host's own storage are stuck.
 	ignored []v1.DrainVM
 	// unseen are VMs that no inventory scan has found on the host yet, for example because the hypervisor just moved them.
 	unseen []hcp.VM
@@ -32,11 +32,19 @@ func (e Env) inspect(ctx context.Context, v survey) (in inspection, err error) {
 		in.ignored = append(in.ignored, because(v.entry(vm), v1.DrainIgnored, reason, message))
 	}
 	for _, k := range deleted {
-		var names []string
+		var names, local []string
 		for _, volume := range k.VM.Volumes {
 			names = append(names, volume.Name)
+			if v.isLocal(volume.Storage) {
+				local = append(local, volume.Name)
+			}
 		}
-		if len(names) > 0 {
+		if len(local) > 0 {
+			err = cmp.Or(err, e.nameProjects(ctx, v, []hcp.VM{k.VM}))
+			in.ignored = append(in.ignored, because(v.entry(k.VM), v1.DrainStuck, reasonLocalVolume,
+				"it was deleted, and these volumes are on the host's local storage: "+strings.Join(local, ", ")+
+					"; delete them, or give them to a VM on this host with hcpctl volume attach --move"))
+		} else if len(names) > 0 {
 			ignore(k.VM, reasonVolumes, "it was deleted, and these volumes may be on the host's local storage: "+strings.Join(names, ", "))
 		}
 	}
@@ -50,7 +58,11 @@ func (e Env) inspect(ctx context.Context, v survey) (in inspection, err error) {
 	if err != nil {
 		return in, err
 	}
-	in.ignored = append(in.ignored, images...)
+	volumes, err := e.localVolumes(ctx, v)
+	if err != nil {
+		return in, err
+	}
+	in.ignored = slices.Concat(in.ignored, volumes, images)
 	answer, err := e.askCluster(ctx, v.Spec, hcp.VerbClusterOrphans)
 	var found hcp.HostInventory
 	if err == nil {

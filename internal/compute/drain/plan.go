@@ -28,6 +28,8 @@ const (
 	reasonMissing    = "missing"
 	reasonVolumes    = "detached_volumes"
 	reasonImage      = "only_image_copy"
+
+	reasonLocalVolume = "local_volume"
 )
 
 // Env is what a drain reads from and submits to.
