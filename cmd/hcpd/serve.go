@@ -327,7 +327,7 @@ func (p *plane) startNode() (err error) {
 	p.router = cluster.NewRouter(cluster.RouterDeps{Bus: p.bus, Members: p.members, Clock: p.clock, Jitter: jitter, Log: p.log,
 		Local: func(payload []byte, reply func([]byte)) { <-started; p.node.Take(payload, reply) }})
 	p.admission, err = admission.New(admission.Deps{Store: p.store, Kinds: p.kinds, Commander: p.router, Sealer: p.sealer, Clock: p.clock, IDs: p.ids, Log: p.log,
-		Checks: p.services.Checks, Guards: p.services.Guards})
+		Checks: p.services.Checks, Guards: p.services.Guards, CreateGuards: p.services.CreateGuards})
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ type VMView struct {
 	Parent             string            `json:"parent,omitempty" doc:"ID of the resource that owns the VM and deletes it"`
 	Description        string            `json:"description"`
 	DeletionProtection bool              `json:"deletion_protection"`
-	AutoRestart        *bool             `json:"auto_restart,omitempty" doc:"Whether HCP restarts the VM after a reboot of its host. Omitted by servers that lack the setting"`
+	AutoRestart        *bool             `json:"auto_restart,omitempty" doc:"Whether HCP restarts the VM after a crash or a reboot of its host. Omitted by servers that lack the setting"`
 	Volumes            []VolumeView      `json:"volumes,omitempty" doc:"Data volumes, in addition to the boot disk"`
 	ExpiresAt          *time.Time        `json:"expires_at,omitempty" doc:"When the VM expires. It is stopped at this time and deleted 24 hours later unless deletion protection is enabled"`
 	BinnedUntil        *time.Time        `json:"binned_until,omitempty" doc:"When the VM is permanently deleted from the recycle bin"`
@@ -147,6 +147,7 @@ type StepView struct {
 	Cancellable bool       `json:"cancellable"`
 	Note        string     `json:"note,omitempty"`
 	Error       *Fault     `json:"error,omitempty"`
+	Wait        string     `json:"wait,omitempty" doc:"What a running step is waiting for"`
 }
 
 type ResidueView struct {
@@ -306,12 +307,20 @@ func (j Job) View() JobView {
 	}
 	for _, s := range j.Steps {
 		v.Steps = append(v.Steps, StepView{s.Name, s.State, s.Attempts, timePtr(s.StartedAt), timePtr(s.FinishedAt),
-			timePtr(s.Deadline), s.Cancellable, s.Note, s.Error})
+			timePtr(s.Deadline), s.Cancellable, s.Note, s.Error, s.waitingFor()})
 	}
 	for _, r := range j.Residue {
 		v.Residue = append(v.Residue, ResidueView{r.Kind, r.Name, r.Where})
 	}
 	return v
+}
+
+// waitingFor is empty for a step that has ended, whatever it last waited for.
+func (s Step) waitingFor() string {
+	if s.State != StepRunning && s.State != StepUndoing {
+		return ""
+	}
+	return s.Wait
 }
 
 // AcceptedBody renders the 202 of a command; a replay returns these bytes.

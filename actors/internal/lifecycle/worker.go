@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/actors/internal/engine"
@@ -166,7 +167,7 @@ func (w *worker) perform(ctx context.Context, step kind.JobStep, job *kind.Job, 
 		r.Status, r.Children, r.Note = k.Conceal(r.Status), job.Children, job.Note
 	case step.AppliesParts():
 		err = w.applyParts(ctx, step, res, job, &parent)
-		r.Parts, r.Children = parent.Parts, parent.Job.Children
+		r.Parts, r.Children, r.Note = parent.Parts, parent.Job.Children, job.Note
 	default:
 		var wanted []kind.Child
 		if wanted, err = step.Children(res, job); err != nil {
@@ -188,6 +189,12 @@ func (w *worker) applyParts(ctx context.Context, step kind.JobStep, res resource
 		return err
 	case w.Run.Undo:
 		return parts.Remove(ctx, parent, func(p resource.Part) bool { return wanted.Selects(kind.Slot(p.Slot)) })
+	}
+	isWanted := slices.ContainsFunc(wanted.Parts, func(p kind.Part) bool { return wanted.Selects(p.Slot) })
+	hasAny := slices.ContainsFunc(parent.Parts, func(p resource.Part) bool { return wanted.Selects(kind.Slot(p.Slot)) })
+	hasBegun := slices.ContainsFunc(parent.Job.Children, func(c hcp.Child) bool { return c.Step == step.Name })
+	if !isWanted && !hasAny && !hasBegun && w.Run.Round == 0 {
+		job.Note = hcp.NoteNotNeeded
 	}
 	return parts.Apply(ctx, parent, wanted)
 }

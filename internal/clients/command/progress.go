@@ -113,7 +113,7 @@ func (p *plainProgress) Update(j hcp.JobView) {
 		job()
 	}
 	for _, s := range j.Steps {
-		if s.State == hcp.StepPending {
+		if s.State == hcp.StepPending || s.Note == hcp.NoteNotNeeded {
 			continue
 		}
 		p.line(string(j.ID)+"/"+s.Name, fmt.Sprintf("%s: %s: %s", subject(j), s.Name, stepText(s)))
@@ -156,6 +156,9 @@ func stepText(s hcp.StepView) string {
 	}
 	if s.Error != nil {
 		text += ": " + faultText(s.Error)
+	}
+	if s.Wait != "" {
+		text += ": " + s.Wait
 	}
 	return text
 }

@@ -71,12 +71,14 @@ func (s *Service) tryResource(ctx context.Context, k kind.Kind, a *Attempt, race
 	if err := s.checkCount(ctx, k, r.Project, current.Resource, next); err != nil {
 		return hcp.Answer{}, err
 	}
+	guard := s.Guards[k.Name]
 	if r.Verb == resource.Create {
 		if err := k.CompareWithDeleted(ctx, s.Store, &next); err != nil {
 			return hcp.Answer{}, err
 		}
+		guard = s.CreateGuards[k.Name]
 	}
-	if guard := s.Guards[k.Name]; guard != nil && r.Verb != resource.Create {
+	if guard != nil {
 		if err := guard(ctx, r, current.Resource, next); err != nil {
 			return hcp.Answer{}, err
 		}

@@ -33,7 +33,7 @@ type Commander interface {
 	Do(ctx context.Context, c hcp.Command) (hcp.Answer, error)
 }
 
-// Deps is what a Service needs. Every field must be set, except KeyTTL, Checks and Guards.
+// Deps is what a Service needs. Every field must be set, except KeyTTL, Checks and the guards.
 type Deps struct {
 	Store     persistence.Store
 	Kinds     kind.Registry
@@ -45,6 +45,8 @@ type Deps struct {
 	KeyTTL    time.Duration    // how long the idempotency key of a change without a job is kept; defaults to 24 hours
 	Checks    map[string]Check // by kind
 	Guards    map[string]Guard // by kind
+	// CreateGuards check the creates of a kind, which Guards do not see. Their argument current is zero.
+	CreateGuards map[string]Guard
 }
 
 // Guard checks a request about an existing resource against what a provider has now. It has no effect, except one

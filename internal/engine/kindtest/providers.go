@@ -137,3 +137,8 @@ func (w *World) checkProviders(all []resource.Resource) error {
 	}
 	return nil
 }
+
+// WithCreateGuard makes a guard check the creates of a kind. open gets the world's store.
+func WithCreateGuard(kind string, open func(persistence.Store) admission.Guard) func(*World) {
+	return func(w *World) { w.createGuards = map[string]admission.Guard{kind: open(w.Store)} }
+}

@@ -52,17 +52,18 @@ type World struct {
 
 	installation hcp.Installation
 
-	providers map[backend.Service]*simulated.World // only WithProviders
-	syncer    *netsync.Syncer
-	services  []any
-	guards    map[string]admission.Guard
-	sealer    persistence.Sealer
-	cluster   hcp.Cluster // only WithHypervisor
-	targets   backend.Driver
-	scratch   string
-	closers   []func()
-	updates   []map[string]any
-	args      map[string]map[string]any // by verb
+	providers    map[backend.Service]*simulated.World // only WithProviders
+	syncer       *netsync.Syncer
+	services     []any
+	guards       map[string]admission.Guard
+	createGuards map[string]admission.Guard
+	sealer       persistence.Sealer
+	cluster      hcp.Cluster // only WithHypervisor
+	targets      backend.Driver
+	scratch      string
+	closers      []func()
+	updates      []map[string]any
+	args         map[string]map[string]any // by verb
 
 	repairsAtOnce bool
 }
@@ -151,7 +152,7 @@ func (w *World) start() {
 	p.router = cluster.NewRouter(cluster.RouterDeps{Bus: w.bus, Members: members, Clock: clk, Jitter: same, Log: log,
 		Local: func(payload []byte, reply func([]byte)) { <-started; p.node.Take(payload, reply) }})
 	p.admission, err = admission.New(admission.Deps{Store: store, Kinds: kinds, Commander: p.router, Clock: clk, IDs: w.ids, Log: log,
-		Guards: w.guards, Sealer: w.sealer})
+		Guards: w.guards, CreateGuards: w.createGuards, Sealer: w.sealer})
 	w.must(err)
 	jobs := vm.DefaultPolicy()
 	jobs.RetryFirst, jobs.RetryMax = time.Millisecond, time.Millisecond

@@ -71,6 +71,8 @@ type Instance struct {
 	Drivers map[string]backend.Driver  // by the name that operators use
 	Guards  map[string]admission.Guard // by kind
 	Checks  map[string]admission.Check // by kind
+	// CreateGuards are by kind too. Guards see every request but a create.
+	CreateGuards map[string]admission.Guard
 	// Synced derives the objects of the service's provider, for kind.Synced steps and drift repair.
 	Synced netsync.Model
 	// Workers start after the actors and before the API.

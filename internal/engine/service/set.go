@@ -17,9 +17,12 @@ import (
 
 // Set is the instances of all services on one node, merged in the order of their registration.
 type Set struct {
-	Drivers    map[string]backend.Driver
-	Guards     map[string]admission.Guard
-	Checks     map[string]admission.Check
+	Drivers map[string]backend.Driver
+	Guards  map[string]admission.Guard
+	Checks  map[string]admission.Check
+
+	CreateGuards map[string]admission.Guard
+
 	Workers    []StartWorker
 	Shared     []any
 	DevRecords []func(context.Context) ([]persistence.Record, error)
@@ -51,7 +54,12 @@ func CheckSettings(services []Service, cfg config.Config) error {
 
 // Open opens the services. It is an error if two of them have a driver, a guard or a check of the same name.
 func Open(services []Service, deps Deps) (*Set, error) {
-	set := &Set{Drivers: map[string]backend.Driver{}, Guards: map[string]admission.Guard{}, Checks: map[string]admission.Check{}}
+	set := &Set{
+		Drivers:      map[string]backend.Driver{},
+		Guards:       map[string]admission.Guard{},
+		CreateGuards: map[string]admission.Guard{},
+		Checks:       map[string]admission.Check{},
+	}
 	deps.Shared = func() []any { return set.Shared }
 	for _, s := range services {
 		instance, err := s.Open(deps)
@@ -83,7 +91,12 @@ func (s *Set) add(in Instance) error {
 	if in.DevRecords != nil {
 		s.DevRecords = append(s.DevRecords, in.DevRecords)
 	}
-	return errors.Join(merge("driver", s.Drivers, in.Drivers), merge("guard", s.Guards, in.Guards), merge("check", s.Checks, in.Checks))
+	return errors.Join(
+		merge("driver", s.Drivers, in.Drivers),
+		merge("guard", s.Guards, in.Guards),
+		merge("create guard", s.CreateGuards, in.CreateGuards),
+		merge("check", s.Checks, in.Checks),
+	)
 }
 
 func merge[T any](what string, into, from map[string]T) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -32,6 +33,11 @@ func admit(d *Database) error {
 	for _, name := range slices.Sorted(maps.Keys(d.Spec.Parameters)) {
 		if err := engine.CheckParameter(name, d.Spec.Parameters[name]); err != nil {
 			return hcp.InvalidField("/parameters", "invalid_parameter", err.Error())
+		}
+		value, allowed := d.Spec.Parameters[name], engine.Parameters[name]
+		if isNew := d.Stored == nil || d.Stored.Parameters[name] != value; isNew && allowed.IsKnown != nil && !allowed.IsKnown(value) {
+			return hcp.InvalidField("/parameters", "invalid_parameter",
+				fmt.Sprintf("parameter %s cannot be %q; use %s", name, value, allowed.Description))
 		}
 	}
 	if d.Spec.RestoreTime != "" && (d.Spec.RestoreFrom == "" || parseTime(d.Spec.RestoreTime).IsZero()) {

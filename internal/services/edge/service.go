@@ -50,9 +50,9 @@ func (s Service) authorityOf(ctx context.Context, project hcp.ProjectID) (author
 	return authority.NewACME(s.Directory, s.HTTP, key), err
 }
 
-// GuardCertificate refuses an order that no authority would get. It implements admission.Guard.
-func (s Service) GuardCertificate(ctx context.Context, r resource.Request, _, next resource.Resource) error {
-	if r.Verb != resource.Create || s.Directory != "" {
+// GuardCertificate refuses an order that no authority would get. It is the admission.Guard of creates.
+func (s Service) GuardCertificate(ctx context.Context, _ resource.Request, _, next resource.Resource) error {
+	if s.Directory != "" {
 		return nil
 	}
 	c, err := kind.Decode[CertificateSpec, CertificateStatus](next)

@@ -51,6 +51,7 @@ func (g Group[S, T, C]) chooseOutdated(ctx context.Context, o *kind.Object[S, T]
 	case state.HandingOver == o.Job.ID:
 		return g.handOver(ctx, o)
 	case next.Name == "":
+		o.Job.Note = hcp.NoteNotNeeded
 		return nil
 	case next.Health == Lost:
 	case next.Health == Silent && next.power() != hcp.PowerStopped: // It may serve, and a new VM may be cut off too.
@@ -165,6 +166,10 @@ func (v View) LostChanges(ctx context.Context, store persistence.Store) (witness
 // shutDown lets the member whose turn it is hand over its work. If that fails, the delete cuts the power.
 func (g Group[S, T, C]) shutDown(ctx context.Context, o *kind.Object[S, T]) error {
 	_, state := g.Of(o)
+	if state.Turn == "" {
+		o.Job.Note = hcp.NoteNotNeeded
+		return nil
+	}
 	view, err := g.Look(ctx, o)
 	m := view.Member(state.Turn)
 	if err != nil || m.power() != hcp.PowerRunning || !m.IsHeard() && !m.vm.IsBusy() {
@@ -190,6 +195,7 @@ func (g Group[S, T, C]) isInTurn(o kind.Object[S, T], slot kind.Slot) bool {
 func (g Group[S, T, C]) join(ctx context.Context, o *kind.Object[S, T]) error {
 	_, state := g.Of(o)
 	if state.Turn == "" {
+		o.Job.Note = hcp.NoteNotNeeded
 		return nil
 	}
 	view, err := g.publish(ctx, o)

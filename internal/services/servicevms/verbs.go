@@ -44,6 +44,7 @@ func (g Group[S, T, C]) Verbs() []kind.Verb[S, T] {
 		Steps: slices.Concat([]kind.Step[S, T]{{Name: "plan_upgrade", Do: g.planUpgrade}}, g.Roll()),
 	}, {
 		Name: verbGrow, Summary: "Grow the volumes by a quarter now, up to max_storage_gib", In: Usable(),
+		Check: g.checkGrowth,
 		Steps: g.growTo(func(spec Spec, smallest int) int { return min(smallest+(smallest+3)/4, spec.MaxStorageGiB) }),
 	}, {
 		Name: verbRenew, Summary: "Renew the certificates that are older than 180 days", In: Usable(), Operator: true,
@@ -52,6 +53,16 @@ func (g Group[S, T, C]) Verbs() []kind.Verb[S, T] {
 		Name: verbPrune, Summary: "Delete the VMs and volumes that replaced members have left behind", In: Usable(),
 		Steps: g.pruneSteps(),
 	}}
+}
+
+// checkGrowth refuses a grow that would do nothing.
+func (g Group[S, T, C]) checkGrowth(o kind.Object[S, T]) error {
+	spec, state := g.Of(&o)
+	if slices.ContainsFunc(state.Members, func(m memberState) bool { return m.StorageGiB < spec.MaxStorageGiB }) {
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, "at_storage_limit", "the volumes already have the %d GiB of max_storage_gib", spec.MaxStorageGiB).
+		WithHint("raise max_storage_gib first")
 }
 
 // CheckMember refuses a name that is no member's.

@@ -12,6 +12,8 @@ import (
 type Values struct {
 	Description string
 	Contains    func(string) bool
+	// IsKnown is a stricter test for a value that a request sets. It is optional. A value that is in force stays valid.
+	IsKnown func(string) bool
 }
 
 var (
@@ -22,12 +24,12 @@ var (
 
 // Or adds a value.
 func (v Values) Or(special string) Values {
-	return Values{v.Description + ", or " + special, func(s string) bool { return s == special || v.Contains(s) }}
+	return Values{Description: v.Description + ", or " + special, Contains: func(s string) bool { return s == special || v.Contains(s) }}
 }
 
 // OneOf accepts exactly these texts.
 func OneOf(choices ...string) Values {
-	return Values{"one of " + strings.Join(choices, ", "), func(s string) bool { return slices.Contains(choices, s) }}
+	return Values{Description: "one of " + strings.Join(choices, ", "), Contains: func(s string) bool { return slices.Contains(choices, s) }}
 }
 
 // Integer accepts those from low to high, which are not negative.

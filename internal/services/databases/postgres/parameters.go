@@ -2,18 +2,34 @@ package postgres
 
 import (
 	"regexp"
+	"strings"
+	"time"
+	_ "time/tzdata" // The container image has no time zones.
 
 	"github.com/lotuscloud/hcp/internal/services/databases/contract"
 )
 
 var zoneName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9/_+-]{0,63}$`)
 
+// isTimeZone also accepts what PostgreSQL takes besides the exact names: utc, and POSIX offsets such as UTC+3.
+func isTimeZone(name string) bool {
+	exists := func(spelling string) bool {
+		_, err := time.LoadLocation(spelling)
+		return err == nil && spelling != "Local" // That is Go's own name for the zone of this computer.
+	}
+	return exists(name) || exists(strings.ToUpper(name)) || strings.ContainsAny(name, "0123456789") && !strings.Contains(name, "/")
+}
+
 // None of these affects durability, replication, authentication or files.
 func parameters() map[string]contract.Values {
 	boolean := contract.OneOf("on", "off", "true", "false")
 	timeout := duration("1ms", "24d").Or("0")
 	threshold := duration("1ms", "24d").Or("0").Or("-1")
-	timeZone := contract.Values{Description: "the name of a time zone, such as UTC or Europe/Berlin", Contains: zoneName.MatchString}
+	timeZone := contract.Values{
+		Description: "the name of a time zone, such as UTC or Europe/Berlin",
+		Contains:    zoneName.MatchString,
+		IsKnown:     isTimeZone,
+	}
 	return map[string]contract.Values{
 		"autovacuum_analyze_scale_factor":     contract.Number("0", "100"),
 		"autovacuum_max_workers":              contract.Integer("1", "32"),

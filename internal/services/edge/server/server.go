@@ -33,7 +33,7 @@ func open(d service.Deps) (service.Instance, error) {
 		DNSWait:   edge.DNSWait().Of(d.Config),
 		HTTP:      &http.Client{Transport: transport},
 	}
-	return service.Instance{Shared: s, Guards: map[string]admission.Guard{edge.KindCertificate: s.GuardCertificate}}, err
+	return service.Instance{Shared: s, CreateGuards: map[string]admission.Guard{edge.KindCertificate: s.GuardCertificate}}, err
 }
 
 // roots returns nil for the system's.
