@@ -16,7 +16,7 @@ type QueueSpec struct {
 	VisibilityTimeoutSeconds int    `json:"visibility_timeout_seconds,omitempty" kind:"default=30" minimum:"1" maximum:"43200" doc:"How long a received message is hidden before it is delivered again. Defaults to 30"`
 	DelaySeconds             int    `json:"delay_seconds,omitempty" minimum:"0" maximum:"900" doc:"How long a new message is hidden"`
 	WaitSeconds              int    `json:"wait_seconds,omitempty" minimum:"0" maximum:"20" doc:"How long a receive waits for a message, unless it sets its own time"`
-	RetentionSeconds         int    `json:"retention_seconds,omitempty" kind:"default=345600" minimum:"60" maximum:"1209600" doc:"Older messages are deleted. Defaults to four days"`
+	RetentionSeconds         int    `json:"retention_seconds,omitempty" kind:"default=345600" minimum:"60" maximum:"1209600" doc:"How long a message is kept after its delay has ended. Defaults to four days"`
 	MaxSizeMiB               int    `json:"max_size_mib,omitempty" kind:"column,default=2048" minimum:"1" maximum:"1048576" doc:"The space for messages, which counts toward the quota. A full queue refuses sends. Defaults to 2048"`
 	DeadLetterQueue          string `json:"dead_letter_queue,omitempty" kind:"column" ref:"queue" edge:"connected_to" doc:"The queue that gets a message after max_receives deliveries"`
 	MaxReceives              int    `json:"max_receives,omitempty" kind:"default=10" minimum:"1" maximum:"1000" doc:"It applies only with a dead-letter queue. Defaults to 10"`

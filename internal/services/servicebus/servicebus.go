@@ -52,7 +52,7 @@ type Stats struct {
 	InFlight    int64  `json:"in_flight" doc:"Those that have been received, and whose visibility timeout has not ended"`
 	Delayed     int64  `json:"delayed" doc:"Those whose delay has not ended"`
 	SizeBytes   int64  `json:"size_bytes" doc:"What they count toward max_size_mib"`
-	AgeSeconds  int64  `json:"age_seconds" doc:"How long the oldest has been here"`
+	AgeSeconds  int64  `json:"age_seconds" doc:"How long the oldest has been here. Once it has been received, its delay does not count"`
 	Expired     int64  `json:"expired" doc:"How many have been deleted because their retention had ended"`
 	LastFailure string `json:"last_failure,omitempty" doc:"Why the last call of a webhook has failed, if it has"`
 }

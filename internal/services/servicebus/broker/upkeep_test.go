@@ -185,3 +185,28 @@ func TestALostOrOlderDatabaseIsReported(t *testing.T) {
 	restart(func() error { return os.Symlink(filepath.Join(t.TempDir(), "unmounted.db"), file) }, "messages_unavailable")
 	restart(func() error { return os.Remove(file) }, "messages_lost")
 }
+
+// PF5: a message whose delay reached the retention expired while it was still hidden.
+func TestTheRetentionBeginsWhenTheDelayEnds(t *testing.T) {
+	w := newWorld(t)
+	w.run("", "queue create", body{"name": "q", "retention_seconds": 60, "delay_seconds": 120})
+	w.run("", "topic create", body{"name": "t"})
+	w.run("", "topic-subscription create", body{"name": "s", "topic": "t", "queue": "q"})
+	w.upkeep()
+	w.expectReason("", w.send("q", text("sent"), v1.NewMessage{Body: "own", DelaySeconds: new(300)}))
+	w.expectReason("", w.send("q", v1.NewMessage{Body: "prompt", DelaySeconds: new(0)}))
+	w.publish("t", text("published"))
+	// Upkeep runs often, because it would take a long pause for an outage and hold the retention.
+	expectAfter := func(d time.Duration, want string) {
+		t.Helper()
+		for range d / (10 * time.Second) {
+			w.pass(10 * time.Second)
+			w.upkeep()
+		}
+		w.expectBodies("q", want)
+	}
+	expectAfter(170*time.Second, "sent own published")
+	expectAfter(20*time.Second, "own")
+	expectAfter(160*time.Second, "own")
+	expectAfter(20*time.Second, "")
+}

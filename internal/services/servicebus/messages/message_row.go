@@ -28,6 +28,15 @@ func (s *state) fields() []any {
 
 func (s state) isInFlight(now int64) bool { return s.receives > 0 && s.visibleAt > now }
 
+// retainedSince is when the message's delay has ended, so that it cannot expire before anybody could receive it. The
+// first receive overwrites visibleAt, and therefore moves that time to enteredAt.
+func (s state) retainedSince() int64 {
+	if s.receives == 0 {
+		return max(s.enteredAt, s.visibleAt)
+	}
+	return s.enteredAt
+}
+
 // row is a whole message.
 type row struct {
 	state

@@ -182,6 +182,7 @@ func (m *model) receive() {
 	for _, message := range got.Messages {
 		x := take(message)
 		m.require(x.receives < maxReceives || len(m.letters) == deadCapacity, "%s should be a dead letter", x.id)
+		x.enteredAt = x.retainedSince()
 		x.receives, x.visibleAt, x.receipt = x.receives+1, m.now.Add(demand.Visibility), message.Receipt
 		m.require(message.Receives == x.receives, "%s counts %d receives, want %d", x.id, message.Receives, x.receives)
 		m.issued = append(m.issued, *x)
@@ -235,10 +236,18 @@ func (m *model) redrive() {
 	m.seen["redriven"] += want
 }
 
+// retainedSince is the end of the message's delay.
+func (x *modelMessage) retainedSince() time.Time {
+	if x.receives == 0 {
+		return x.visibleAt
+	}
+	return x.enteredAt
+}
+
 func (m *model) expire() {
 	cutoff, before := m.now.Add(-m.seconds(120)), len(m.live)
 	must(m.node().Expire(m.t.Context(), m.now, m.queue, cutoff))
-	m.live = slices.DeleteFunc(m.live, func(x *modelMessage) bool { return x.enteredAt.Before(cutoff) })
+	m.live = slices.DeleteFunc(m.live, func(x *modelMessage) bool { return x.retainedSince().Before(cutoff) })
 	m.seen["expired"] += before - len(m.live)
 }
 

@@ -74,7 +74,8 @@ func (t *tx) receive(from Queue, d Demand) (out Received, _ error) {
 		delivered[i], out.Messages[i] = r.state, r.message()
 		out.Messages[i].Receipt = receipt{r.seq, token}.encode(q.ID)
 	}
-	const assignments = `visible_at = $1, token = $2, receives = receives + 1, first_received_at = coalesce(nullif(first_received_at, 0), $3)`
+	const assignments = `visible_at = $1, token = $2, receives = receives + 1, first_received_at = coalesce(nullif(first_received_at, 0), $3),
+		entered_at = case when receives = 0 and visible_at > entered_at then visible_at else entered_at end` // See retainedSince.
 	return out, t.update(q, delivered, assignments, t.now+d.Visibility.Milliseconds(), token, t.now)
 }
 

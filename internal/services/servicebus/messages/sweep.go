@@ -2,6 +2,7 @@ package messages
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -65,15 +66,13 @@ func (s *Store) Sweep(ctx context.Context, discarded Queue) (more bool, _ error)
 	})
 }
 
-// Expire deletes some of the messages that have entered a queue before the cutoff.
+// Expire deletes some of the messages whose retention has begun before the cutoff.
 func (s *Store) Expire(ctx context.Context, now time.Time, from Queue, cutoff time.Time) (more bool, _ error) {
 	return s.sweep(ctx, now, from, func(t *tx, q *queueRow, oldest []state) (bool, error) {
-		n := 0
-		for n < len(oldest) && oldest[n].enteredAt < cutoff.UnixMilli() {
-			n++
-		}
-		q.expired += int64(n)
-		return n == sweepBatch, t.remove(q, oldest[:n])
+		isFull := len(oldest) == sweepBatch
+		due := slices.DeleteFunc(oldest, func(s state) bool { return s.retainedSince() >= cutoff.UnixMilli() })
+		q.expired += int64(len(due))
+		return isFull && len(due) > 0, t.remove(q, due)
 	})
 }
 
