@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,7 +37,9 @@ type thing struct{ json.RawMessage }
 // field is the value below a path such as flavor.name; "" when there is none.
 func (t thing) field(path string) string {
 	var at any
-	if json.Unmarshal(t.RawMessage, &at) != nil {
+	decoder := json.NewDecoder(bytes.NewReader(t.RawMessage))
+	decoder.UseNumber() // A float64 would be printed with an exponent, and never equal what was asked for.
+	if decoder.Decode(&at) != nil {
 		return ""
 	}
 	for part := range strings.SplitSeq(path, ".") {

@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -111,12 +112,19 @@ func readCommand(k command.Kind, read v1.KindRead) *cobra.Command {
 			return k.App.PrintDocument(result)
 		}
 		var object map[string]any
-		if err := json.Unmarshal(result, &object); err != nil {
+		if err := decodeExactly(result, &object); err != nil {
 			return err
 		}
 		return command.ShowOne(k.App, objectListing(args[0], read.Fields), object)
 	}
 	return cmd
+}
+
+// decodeExactly keeps the digits of numbers, which a float64 would round.
+func decodeExactly(raw json.RawMessage, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(raw))
+	decoder.UseNumber()
+	return decoder.Decode(into)
 }
 
 // showReadList prints the list that a read is named after as a table, and the result's summary as a note.
@@ -127,7 +135,7 @@ func showReadList(a *command.App, list v1.KindField, result json.RawMessage) err
 	if err := cmp.Or(json.Unmarshal(result, &fields), json.Unmarshal(result, &summary)); err != nil {
 		return err
 	}
-	if err := json.Unmarshal(fields[list.Name], &items); err != nil && fields[list.Name] != nil {
+	if err := decodeExactly(fields[list.Name], &items); err != nil && fields[list.Name] != nil {
 		return err
 	}
 	l := objectListing(list.Name, list.Fields)

@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
-	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 )
@@ -24,7 +23,7 @@ type Policy map[string][]condition
 // condition gets the values of an attribute, which are nil if a message lacks it.
 type condition func(values []any) bool
 
-// test gets a string, a float64, a bool or nil.
+// test gets a string, a number, a bool or nil.
 type test func(value any) bool
 
 // Parse returns the zero Policy for an empty text.
@@ -33,7 +32,8 @@ func Parse(text string) (Policy, error) {
 		return nil, nil
 	}
 	var written map[string]any
-	if err := jsonv2.Unmarshal([]byte(text), &written); err != nil || written == nil {
+	// Only IsValid refuses a repeated name.
+	if !jsontext.Value(text).IsValid() || decode(text, &written) != nil || written == nil {
 		return nil, errors.New("it must be a JSON object that names each attribute once")
 	}
 	policy, total := Policy{}, 0
@@ -58,6 +58,13 @@ func Parse(text string) (Policy, error) {
 	return policy, nil
 }
 
+// decode keeps each number as a json.Number, because a float64 would round an ID to that of its neighbor.
+func decode(text string, into any) error {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	return decoder.Decode(into)
+}
+
 func parseCondition(item any) (condition, error) {
 	if object, _ := item.(map[string]any); len(object) == 1 {
 		if exists, is := object["exists"].(bool); is {
@@ -70,8 +77,10 @@ func parseCondition(item any) (condition, error) {
 
 func parseTest(item any) (test, error) {
 	switch item := item.(type) {
-	case nil, string, float64, bool:
+	case nil, string, bool:
 		return func(value any) bool { return value == item }, nil
+	case json.Number:
+		return parseRange([]any{"=", item})
 	case map[string]any:
 		for operator, operand := range item {
 			if len(item) == 1 {
@@ -136,19 +145,21 @@ func parseRange(operand any) (test, error) {
 	if len(list) != 2 && len(list) != 4 {
 		return nil, malformed
 	}
-	var bounds []func(float64) bool
+	var bounds []func(number) bool
 	for pair := range slices.Chunk(list, 2) {
 		sign, _ := pair[0].(string)
-		limit, isNumber := pair[1].(float64)
+		written, isNumber := pair[1].(json.Number)
 		if !isNumber || !slices.Contains([]string{"=", "<", "<=", ">", ">="}, sign) {
 			return nil, malformed
 		}
-		bounds = append(bounds, func(n float64) bool {
-			return n < limit && sign[0] == '<' || n > limit && sign[0] == '>' || n == limit && strings.HasSuffix(sign, "=")
+		limit := parseNumber(written.String())
+		bounds = append(bounds, func(n number) bool {
+			order := n.compare(limit)
+			return order < 0 && sign[0] == '<' || order > 0 && sign[0] == '>' || order == 0 && strings.HasSuffix(sign, "=")
 		})
 	}
 	return func(value any) bool {
-		n, isNumber := value.(float64)
+		n, isNumber := value.(number)
 		return isNumber && bounds[0](n) && bounds[len(bounds)-1](n)
 	}, nil
 }
@@ -174,10 +185,14 @@ func valuesOf(a v1.MessageAttribute) (values []any) {
 	switch base, _, _ := strings.Cut(a.Type, "."); {
 	case a.Value == "", base == "Binary":
 	case IsArray(a.Type):
-		_ = json.Unmarshal([]byte(a.Value), &values) // A send has checked it.
+		_ = decode(a.Value, &values) // A send has checked it.
+		for i, item := range values {
+			if written, isNumber := item.(json.Number); isNumber {
+				values[i] = parseNumber(written.String())
+			}
+		}
 	case base == "Number":
-		n, _ := strconv.ParseFloat(a.Value, 64)
-		values = []any{n}
+		values = []any{parseNumber(a.Value)}
 	default:
 		values = []any{a.Value}
 	}

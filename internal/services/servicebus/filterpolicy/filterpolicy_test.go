@@ -1,6 +1,7 @@
 package filterpolicy_test
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -70,6 +71,74 @@ func TestWhatIsNotUnderstoodIsRefused(t *testing.T) {
 	} {
 		if _, err := filterpolicy.Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.60s gives %v, want %q", text, err, want)
+		}
+	}
+}
+
+// PF1: numbers were compared as float64, so a message for one ID matched the filter of its neighbor.
+func TestNumbersAreComparedExactly(t *testing.T) {
+	// Each number is less than the next row's, and equal to the others in its row.
+	ascending := [][]string{
+		{"-1234567890123456790"},
+		{"-1234567890123456789"},
+		{"-1", "-1.0", "-10e-1"},
+		{"-1e-999999999"},
+		{"0", "-0", "0.00", "0e999999999"},
+		{"1e-99999999999999999999", "10e-100000000000000000000"},
+		{"1e-999999999"},
+		{"0.1", "1E-1"},
+		{"0.10000000000000000001"},
+		{"9"},
+		{"100", "1e2", "1.00e+2", "0.001e5"},
+		{"1234567890123456789", "1.234567890123456789e18"},
+		{"1234567890123456790", "123456789012345679e1"},
+		{"1e999999999"},
+		{"2e999999999"},
+	}
+	for i, operands := range ascending {
+		for j, values := range ascending {
+			for _, operand := range operands {
+				for _, value := range values {
+					expectComparison(t, value, operand, cmp.Compare(j, i))
+				}
+			}
+		}
+	}
+}
+
+func expectComparison(t *testing.T, value, operand string, order int) {
+	t.Helper()
+	for condition, want := range map[string]bool{
+		`N`:                        order == 0,
+		`{"anything-but":N}`:       order != 0,
+		`{"anything-but":["x",N]}`: order != 0,
+		`{"numeric":["=",N]}`:      order == 0,
+		`{"numeric":["<",N]}`:      order < 0,
+		`{"numeric":["<=",N]}`:     order <= 0,
+		`{"numeric":[">",N]}`:      order > 0,
+		`{"numeric":[">=",N]}`:     order >= 0,
+	} {
+		text := `{"n":[` + strings.Replace(condition, "N", operand, 1) + `]}`
+		policy, err := filterpolicy.Parse(text)
+		for _, a := range []v1.MessageAttribute{{Type: "Number", Value: value}, {Type: "Number.Array", Value: "[" + value + "]"}} {
+			if err != nil || policy.Matches(map[string]v1.MessageAttribute{"n": a}) != want {
+				t.Fatalf("%s should give %t for %s: %v", text, want, a.Value, err)
+			}
+		}
+	}
+}
+
+// PF1: a number that is too small for a float64 matched 0. An attribute also has spellings that JSON lacks.
+func TestEverySpellingOfANumberAttributeIsCompared(t *testing.T) {
+	for value, filter := range map[string]string{
+		"+007.":                              `{"n":[7]}`,
+		"-.50":                               `{"n":[-0.5]}`,
+		"1e" + strings.Repeat("0", 200_000):  `{"n":[1]}`,
+		"1e-" + strings.Repeat("9", 200_000): `{"n":[{"numeric":[">",0,"<",1e-999999999]}]}`,
+	} {
+		policy, err := filterpolicy.Parse(filter)
+		if err != nil || !policy.Matches(map[string]v1.MessageAttribute{"n": {Type: "Number", Value: value}}) {
+			t.Errorf("%s does not match %.20s: %v", filter, value, err)
 		}
 	}
 }
