@@ -14,7 +14,7 @@ func (n *Node) cascadeDeletes() {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	cleaner := cascade.Cleaner{Store: n.deps.Store, NewID: n.deps.IDs.New, Now: n.deps.Clock.Now}
+	cleaner := cascade.Cleaner{Store: n.deps.Store, Kinds: n.deps.Kinds, NewID: n.deps.IDs.New, Now: n.deps.Clock.Now}
 	if err := cleaner.Run(ctx); err != nil {
 		n.deps.Log.Warn("failed to remove the records of deleted resources; will retry", "err", err)
 	}

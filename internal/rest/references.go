@@ -47,7 +47,7 @@ func (s *Server) CascadeDelete(c *Call) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Ctx), 10*time.Second)
 	defer cancel()
-	cleaner := cascade.Cleaner{Store: s.Store, NewID: s.IDs.New, Now: c.Now, TraceID: c.TraceID}
+	cleaner := cascade.Cleaner{Store: s.Store, Kinds: s.Kinds, NewID: s.IDs.New, Now: c.Now, TraceID: c.TraceID}
 	if err := cleaner.Run(ctx); err != nil {
 		s.Log.WarnContext(ctx, "failed to remove the records of a deleted resource; will retry", "err", err)
 	}

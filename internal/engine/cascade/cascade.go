@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
@@ -25,6 +26,7 @@ import (
 // Cleaner removes records whose references no longer exist.
 type Cleaner struct {
 	Store   persistence.Store
+	Kinds   kind.Registry
 	NewID   func(hcp.IDKind) string
 	Now     func() time.Time
 	TraceID string // of the delete request, if there is one

@@ -32,6 +32,9 @@ func (c Cleaner) removeResource(ctx context.Context, st persistence.ResourceStat
 		Commit: persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorResource, ID: deleted.ID}, Epoch: st.Epoch, Seq: st.Seq}}
 	kind.Record(&w, st.Resource, &deleted)
 	w.Commit.Events[0].Data.Reason = "project_deleted"
+	if k, isKnown := c.Kinds.Named(deleted.Kind); isKnown {
+		k.AddEvents(&w, st.Resource, deleted)
+	}
 	err := c.Store.Commit(ctx, w.Commit)
 	if refusal, ok := persistence.RefusalOf(err); ok && refusal.Kind == persistence.RefusedFenced {
 		return nil // Another request or node changed the resource first, and the next run checks it again.

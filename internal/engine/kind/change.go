@@ -158,6 +158,7 @@ func (k Kind) Decide(w *journal.Writer, current resource.Resource, cmd hcp.Comma
 			next.Secrets = nil // They stay until the purge.
 		}
 		Record(w, current, &next)
+		k.AddEvents(w, current, next)
 		return w.Respond(SubjectOf(next), cmd.Key, "", http.StatusNoContent, nil), nil
 	}
 	status := http.StatusOK

@@ -116,7 +116,7 @@ type Definition[S, T any] struct {
 
 	// Completed is an event for each create that succeeds, and Failed one for each job but a delete that fails. Both are optional.
 	Completed, Failed hcp.EventType
-	// Events are emitted in the commit that changes the status of an existing resource.
+	// Events are emitted in the commit that changes the status of an existing resource, or that removes it.
 	Events []Event[T]
 }
 

@@ -18,12 +18,15 @@ type Event[T any] struct {
 	// Data returns the event's data, whose JSON names Fields lists for the catalog. It is pure, and optional.
 	Data   func(before, after T) hcp.EventData
 	Fields []string
+	// OnDelete makes it an event of the resource's removal instead. Both arguments are then the last status.
+	OnDelete bool
 }
 
 // event is an Event without its type parameter.
 type event struct {
 	eventcatalog.Type
-	of func(before, after json.RawMessage) (data hcp.EventData, isDue bool)
+	of       func(before, after json.RawMessage) (data hcp.EventData, isDue bool)
+	onDelete bool
 }
 
 func (e Event[T]) erase() event {
@@ -35,15 +38,19 @@ func (e Event[T]) erase() event {
 		}
 		return data, isDue
 	}
-	return event{eventcatalog.Type{Name: e.Type, Description: e.Summary, Fields: e.Fields}, of}
+	return event{eventcatalog.Type{Name: e.Type, Description: e.Summary, Fields: e.Fields}, of, e.OnDelete}
 }
 
 // AddEvents adds the kind's own events for a change of a resource to the commit.
 func (k Kind) AddEvents(w *journal.Writer, before, after resource.Resource) {
-	if before.ID == "" || bytes.Equal(before.Status, after.Status) {
+	if before.ID == "" {
 		return
 	}
+	isDeleted, hasChanged := after.State == hcp.ResourceDeleted, !bytes.Equal(before.Status, after.Status)
 	for _, e := range k.events {
+		if e.onDelete && !isDeleted || !e.onDelete && !hasChanged {
+			continue
+		}
 		if data, isDue := e.of(before.Status, after.Status); isDue {
 			data.Name = after.Name
 			w.AddEvent(SubjectOf(after), e.Name, nil, data)

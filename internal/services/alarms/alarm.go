@@ -80,6 +80,7 @@ func Kinds(watched kind.Registry) kind.Registry {
 			entering(Firing, "A metric has stayed above the threshold of an alarm.", "reading"),
 			entering(OK, "An alarm has a sample of everything that it watches, and does not fire."),
 			entering(NoData, "An alarm lacks samples, or has nothing to watch."),
+			deletedEvent(),
 		},
 	})
 	k.Fields[slices.IndexFunc(k.Fields, func(f v1.KindField) bool { return f.Name == "metric" })].Enum = metrics
@@ -133,6 +134,24 @@ func entering(phase, summary string, fields ...string) kind.Event[Status] {
 				Reason:   after.Private.Reason,
 				Message:  after.Message,
 				Reading:  after.Private.Reading,
+			}
+		},
+	}
+}
+
+// deletedEvent ends the incident that the last event has opened. A silence does not hold it back, because no later event follows.
+func deletedEvent() kind.Event[Status] {
+	return kind.Event[Status]{
+		Type:     Name + ".deleted",
+		Summary:  "An alarm was deleted while it was firing or lacked samples.",
+		OnDelete: true,
+		When:     func(last, _ Status) bool { return last.Private.Announced != OK },
+		Fields:   []string{"old_state", "new_state", "message"},
+		Data: func(last, _ Status) hcp.EventData {
+			return hcp.EventData{
+				OldState: hcp.State(last.Private.Announced),
+				NewState: hcp.State(hcp.ResourceDeleted),
+				Message:  "the alarm was deleted, so its metric is no longer watched",
 			}
 		},
 	}

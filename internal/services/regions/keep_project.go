@@ -28,7 +28,7 @@ func (s *Service) commitCopy(ctx context.Context, c persistence.Commit) error {
 	if err := s.Store.Commit(ctx, c); err != nil || len(c.Unused) == 0 {
 		return err
 	}
-	if err := (cascade.Cleaner{Store: s.Store, NewID: s.IDs.New, Now: s.Clock.Now}).Run(ctx); err != nil {
+	if err := (cascade.Cleaner{Store: s.Store, Kinds: s.Kinds, NewID: s.IDs.New, Now: s.Clock.Now}).Run(ctx); err != nil {
 		s.Log.Warn("failed to remove the records of a deleted project; will retry", "err", err)
 	}
 	return nil

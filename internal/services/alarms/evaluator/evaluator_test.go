@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/cascade"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
@@ -87,7 +88,7 @@ func (w *world) round(value float64, want string, leaders ...*Evaluator) {
 	wg.Wait()
 	_, err := w.Store.Publish(w.t.Context(), 100)
 	w.check(err)
-	filter := persistence.EventFilter{Types: []hcp.EventType{"alarm.ok", "alarm.firing", "alarm.no_data"}}
+	filter := persistence.EventFilter{Types: []hcp.EventType{"alarm.ok", "alarm.firing", "alarm.no_data", "alarm.deleted"}}
 	events, searched, err := w.Store.EventsAfter(w.t.Context(), filter, w.position, 100)
 	w.check(err)
 	w.position = searched
@@ -137,7 +138,7 @@ func TestARequestDuringAnEvaluationWins(t *testing.T) {
 	w.submit("alarm", "unsilence", "high", nil)
 	w.round(1, "firing")
 	during("delete", nil)
-	w.round(0, "", e)
+	w.round(0, "deleted", e)
 }
 
 func TestARateIgnoresAResetOfItsTotal(t *testing.T) {
@@ -216,4 +217,30 @@ func TestAResourceThatNeverHasTheMetricIsLeftOut(t *testing.T) {
 	}
 	w.round(1, "firing", e)
 	w.round(0, "ok", e)
+}
+
+// PF7: the last event of an alarm that was deleted while it fired stayed alarm.firing, so its incident never ended.
+func TestADeletedAlarmEndsItsIncident(t *testing.T) {
+	for name, c := range map[string]struct {
+		value       float64
+		phase, want string
+	}{"firing": {1, "firing", "deleted"}, "without an incident": {0, "ok", ""}} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, "pump.level")
+			w.round(c.value, c.phase, w.leader())
+			w.submit("alarm", "delete", "high", nil)
+			w.round(c.value, c.want, w.leader())
+		})
+	}
+}
+
+// PF7: an alarm that went with its project had no closing event either.
+func TestAnAlarmOfADeletedProjectEndsItsIncident(t *testing.T) {
+	w := newWorld(t, "pump.level")
+	w.round(1, "firing", w.leader())
+	project, err := w.Store.GetRecord(t.Context(), persistence.RecordProject, string(w.Project.ID))
+	w.check(err)
+	w.check(w.Store.Commit(t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: project, Delete: true}}}))
+	w.check(cascade.Cleaner{Store: w.Store, Kinds: w.kinds, NewID: ident.Random().New, Now: w.Now}.Run(t.Context()))
+	w.round(1, "deleted")
 }
