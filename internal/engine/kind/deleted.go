@@ -1,6 +1,7 @@
 package kind
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -17,7 +18,8 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// MaxDeleted is the number of a project's deleted resources of one kind at which it can create no more. They count toward no quota.
+// MaxDeleted is the number of a project's deleted resources of one kind at which it can create no more, unless its quota for
+// the kind is a higher number. They do not use up that quota.
 const MaxDeleted = 1000
 
 // Deleted is a resource of a kind with Definition.KeepsDeleted after its delete. It is a record instead of a row, so
@@ -64,6 +66,13 @@ func (k Kind) keepDeleted(w *journal.Writer, r resource.Resource) error {
 // ListDeleted returns the deleted resources of a kind, newest first. An empty project stands for all.
 func ListDeleted(ctx context.Context, store persistence.Catalogue, project hcp.ProjectID, kindName string) ([]Deleted, error) {
 	records, err := store.ListRecords(ctx, deletedRecords(kindName), string(project))
+	if err != nil {
+		return nil, err
+	}
+	return decodeDeleted(records)
+}
+
+func decodeDeleted(records []persistence.Record) (_ []Deleted, err error) {
 	all := make([]Deleted, len(records))
 	for i, r := range records {
 		err = cmp.Or(err, json.Unmarshal(r.Body, &all[i]))
@@ -77,26 +86,72 @@ func ListDeleted(ctx context.Context, store persistence.Catalogue, project hcp.P
 
 // DeletedAs returns a project's deleted resources that have an ID or a name, newest first.
 func DeletedAs(ctx context.Context, store persistence.Catalogue, project hcp.ProjectID, kindName, idOrName string) ([]Deleted, error) {
-	all, err := ListDeleted(ctx, store, project, kindName)
-	return slices.DeleteFunc(all, func(d Deleted) bool { return d.Resource.ID != idOrName && d.Resource.Name != idOrName }), err
+	records, err := store.ListRecords(ctx, deletedRecords(kindName), string(project))
+	if err != nil {
+		return nil, err
+	}
+	return selectDeleted(records, idOrName)
 }
 
-// CompareWithDeleted refuses a new resource in a project that has MaxDeleted deleted ones of its kind. It warns if one of
-// those had its name, because a manifest that is applied again would otherwise seem to bring that back.
-func (k Kind) CompareWithDeleted(ctx context.Context, store persistence.Catalogue, r *resource.Resource) error {
+// selectDeleted decodes only the records that mention the ID or name, because every create looks for its name among all of them.
+func selectDeleted(records []persistence.Record, idOrName string) ([]Deleted, error) {
+	quoted, _ := json.Marshal(idOrName) // A string always encodes, and in the same way as in a record.
+	candidates := slices.DeleteFunc(slices.Clone(records), func(r persistence.Record) bool { return !bytes.Contains(r.Body, quoted) })
+	found, err := decodeDeleted(candidates)
+	return slices.DeleteFunc(found, func(d Deleted) bool { return d.Resource.ID != idOrName && d.Resource.Name != idOrName }), err
+}
+
+// CompareWithDeleted refuses a new resource in a project that has reached its limit of deleted ones of the kind. It warns if
+// one of those had its name, because a manifest that is applied again would otherwise seem to bring that back.
+func (k Kind) CompareWithDeleted(ctx context.Context, store persistence.Store, r *resource.Resource) error {
 	if !k.KeepsDeleted {
 		return nil
 	}
-	deleted, err := ListDeleted(ctx, store, r.Project, k.Name)
-	if i := slices.IndexFunc(deleted, func(d Deleted) bool { return d.Resource.Name == r.Name }); i >= 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("this is a new %s, and not the deleted one that had its name; "+
-			"to get that back, run hcpctl %s undelete %s", k.Noun, k.Name, deleted[i].Resource.ID))
-	}
-	if err != nil || len(deleted) < MaxDeleted {
+	records, err := store.ListRecords(ctx, deletedRecords(k.Name), string(r.Project))
+	if err != nil {
 		return err
 	}
-	return hcp.Errorf(hcp.CodeConflict, "too_many_deleted", "the project has %d deleted %s, which is the limit", len(deleted), k.PluralNoun()).
-		WithHint("undelete and reuse one, or wait until some are purged; hcpctl " + k.Name + " list-deleted shows when")
+	namesakes, err := selectDeleted(records, r.Name)
+	if err != nil {
+		return err
+	}
+	if len(namesakes) > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("this is a new %s, and not the deleted one that had its name; "+
+			"to get that back, run hcpctl %s undelete %s", k.Noun, k.Name, namesakes[0].Resource.ID))
+	}
+	deleted := int64(len(records))
+	if deleted < MaxDeleted*9/10 { // No limit is near, so most creates need not read the quota.
+		return nil
+	}
+	use, err := store.Quota(ctx, []hcp.QuotaSubject{{Scope: hcp.QuotaProject, ID: string(r.Project.Tenant())}})
+	if err != nil {
+		return err
+	}
+	return k.checkDeletedCount(r, deleted, k.deletedLimit(use[0].Lines))
+}
+
+// deletedLimit follows the project's quota for the kind, so that an operator can raise it.
+func (k Kind) deletedLimit(quota []hcp.QuotaLine) int64 {
+	for _, line := range quota {
+		if line.Resource == k.Quota[0] && !line.Limit.Unlimited {
+			return max(line.Limit.Max, MaxDeleted)
+		}
+	}
+	return MaxDeleted
+}
+
+// checkDeletedCount warns of the last tenth, so that the owner can ask for more before creates fail.
+func (k Kind) checkDeletedCount(r *resource.Resource, deleted, limit int64) error {
+	remedy := fmt.Sprintf("ask the operator to set the project's quota %s to more than %d, which raises this limit too", k.Quota[0], limit)
+	if deleted >= limit {
+		return hcp.Errorf(hcp.CodeConflict, "too_many_deleted", "the project has %d deleted %s, and the limit is %d",
+			deleted, k.PluralNoun(), limit).WithHint(remedy + "; hcpctl " + k.Name + " list-deleted shows when each is purged")
+	}
+	if deleted >= limit-limit/10 {
+		r.Warnings = append(r.Warnings,
+			fmt.Sprintf("the project has %d deleted %s, and can create no more at %d; %s", deleted, k.PluralNoun(), limit, remedy))
+	}
+	return nil
 }
 
 // CheckNoneDeleted refuses the delete of a project in which something can still be undeleted, because that would end its wait.
