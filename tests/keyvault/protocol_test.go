@@ -88,9 +88,12 @@ func (l listener) testMapping(t *testing.T) {
 	const exact = `{"n":12345678901234567890.10}`
 	succeed(t, l.P.Post("/secrets", "", map[string]string{"name": "native:text", "value": "[1]"}), nil)
 	succeed(t, l.P.Post("/secrets", "", map[string]string{"name": "native:bytes", "value_base64": "/w=="}), nil)
+	// PF6: a JSON object with a byte order mark was read as one value.
+	succeed(t, l.P.Post("/secrets", "", map[string]string{"name": "native:marked", "value": "\ufeff{\"user\":\"app\"}"}), nil)
 	l.owner.run(t,
 		step{"GET kv/data/native/text", "", 200, `"data":{"value":"\[1\]"}`},
 		step{"GET kv/data/native/bytes", "", 200, `"data":{"value_base64":"/w=="}`},
+		step{"GET kv/data/native/marked", "", 200, `"data":{"user":"app"}`},
 		step{"PUT kv/data/native/exact", `{"data":` + exact + `}`, 200, ""},
 		step{"PATCH kv/data/native/exact", `{"data":{"other":null}}`, 200, ""},
 		step{"GET kv/data/native/exact", "", 200, exact})

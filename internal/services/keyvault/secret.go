@@ -17,7 +17,7 @@ const ActionReadValue = "secret.read_value"
 type SecretSpec struct {
 	Value              string `json:"value,omitempty" kind:"secret,write_only" doc:"The value of a new version, of at most 64 KiB"`
 	ValueBase64        string `json:"value_base64,omitempty" kind:"secret,write_only" base64_of:"value" doc:"The value in base64, for one that is not UTF-8"`
-	KeepVersions       int    `json:"keep_versions,omitempty" kind:"default=100" minimum:"1" maximum:"100" doc:"How many versions remain after a new one has been added. The oldest are destroyed. Defaults to 100"`
+	KeepVersions       int    `json:"keep_versions,omitempty" kind:"default=100" minimum:"1" maximum:"100" doc:"How many versions remain after a new one has been added. The oldest are destroyed, unless the secret has deletion protection. Defaults to 100"`
 	CASRequired        bool   `json:"cas_required,omitempty" label:"Check-and-set required" doc:"Only a put with if_version can add a version"`
 	DeletionWaitDays   int    `json:"deletion_wait_days,omitempty" kind:"default=30" minimum:"7" maximum:"365" doc:"For how many days the secret can be undeleted. Defaults to 30"`
 	DeletionProtection bool   `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, requests to delete the secret or to destroy a version are rejected"`
@@ -99,8 +99,8 @@ func prepareSecret(ctx context.Context, s *Secret, env kind.Env) error {
 	case !env.Sets("value") && !env.Sets("value_base64"):
 		if s.Stored == nil {
 			s.Warn("the secret has no value yet; add one with hcpctl secret put")
-		} else if excess := len(s.Status.Versions) - s.Spec.KeepVersions; excess >= 0 && s.Spec.KeepVersions < s.Stored.KeepVersions {
-			s.Warn("the next new version will destroy the oldest %d", excess+1)
+		} else if excess := displaced(s); excess > 0 && (s.Spec.KeepVersions < s.Stored.KeepVersions || s.Stored.DeletionProtection) {
+			s.Warn("the next new version will destroy the oldest %d", excess)
 		}
 		return nil
 	case s.Stored != nil && s.Stored.CASRequired && s.Spec.CASRequired:

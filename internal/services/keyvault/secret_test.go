@@ -130,3 +130,33 @@ func TestOnlyANewVersionDisplacesOldOnes(t *testing.T) {
 	w.expectUnreadable("s", 3, "no_version")
 	w.expectSealed(id, "version/4", "version/5")
 }
+
+// CV6: the 101st version of a protected secret destroyed the first.
+func TestAProtectedSecretKeepsAllVersions(t *testing.T) {
+	w := newWorld(t)
+	id := w.run("", "secret create", body{"name": "s", "value": "1", "deletion_protection": true})
+	for version := 2; version <= 101; version++ {
+		w.run("", "secret put s", body{"value": fmt.Sprint(version)})
+	}
+	w.run("", "secret update s", body{"value": "102"})
+	w.expectValue("s", 1, "1")
+	w.expectValue("s", 0, "102")
+
+	w.expectWarning("destroy the oldest 102", body{"deletion_protection": false, "keep_versions": 1})
+	w.expectValue("s", 1, "1")
+	w.run("", "secret put s", body{"value": "103"})
+	w.expectSealed(id, "version/103")
+}
+
+// CV6: a protected secret made room for a new version by destroying one.
+func TestAFullProtectedSecretRefusesANewVersion(t *testing.T) {
+	w := newWorld(t)
+	w.run("", "secret create", body{"name": "s", "value": "1", "deletion_protection": true, "keep_versions": 1})
+	for version := 2; version <= 500; version++ {
+		w.run("", "secret put s", body{"value": fmt.Sprint(version)})
+	}
+	w.run("too_many_versions", "secret put s", body{"value": "refused"})
+	w.expectValue("s", 1, "1")
+	w.expectValue("s", 0, "500")
+	w.expectWarning("destroy the oldest 500", body{"deletion_protection": false})
+}

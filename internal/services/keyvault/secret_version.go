@@ -41,16 +41,35 @@ func valueOf(text, encoded string) (value []byte, err error) {
 	return value, err
 }
 
+// maxProtectedVersions bounds a secret that destroys none, because its row lists them all.
+const maxProtectedVersions = 500
+
+// displaced returns how many of a secret's oldest versions a new one destroys.
+func displaced(s *Secret) int {
+	if s.Spec.DeletionProtection {
+		return 0
+	}
+	return max(len(s.Status.Versions)+1-s.Spec.KeepVersions, 0)
+}
+
 // addVersion stores a value, and in the same commit destroys the versions that are no longer kept.
 func addVersion(s *Secret, env kind.Env, text, encoded string) error {
 	value, err := valueOf(text, encoded)
 	if err != nil {
 		return err
 	}
+	if s.Spec.DeletionProtection && len(s.Status.Versions) >= maxProtectedVersions {
+		return hcp.Errorf(hcp.CodeConflict, "too_many_versions",
+			"the secret has %d versions, which is the limit, and its deletion protection keeps them all", len(s.Status.Versions)).
+			WithHint("disable deletion_protection, so that the next version destroys those beyond keep_versions, or create another secret")
+	}
+	if warning := misreading(value); warning != "" {
+		s.Warn("%s", warning)
+	}
 	s.Status.LatestVersion++
 	added := SecretVersion{Version: s.Status.LatestVersion, State: stateActive, SizeBytes: len(value), CreatedAt: stamp(env.Now)}
+	excess := displaced(s)
 	versions := append(s.Status.Versions, added)
-	excess := max(len(versions)-s.Spec.KeepVersions, 0)
 	if excess > 1 {
 		s.Warn("keep_versions is %d, so this destroys the oldest %d versions", s.Spec.KeepVersions, excess)
 	}

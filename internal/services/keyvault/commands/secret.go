@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/failure"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 func valueCommand(k command.Kind) *cobra.Command {
@@ -48,7 +48,8 @@ func valueCommand(k command.Kind) *cobra.Command {
 // fieldsOf returns the fields of a JSON object, or nil for another value. A field that is no string keeps its JSON.
 func fieldsOf(value []byte) map[string][]byte {
 	var object map[string]json.RawMessage
-	if !utf8.Valid(value) || json.Unmarshal(value, &object) != nil || object == nil {
+	text, err := textfile.ToUTF8(value)
+	if err != nil || json.Unmarshal(text, &object) != nil || object == nil {
 		return nil
 	}
 	fields := map[string][]byte{}

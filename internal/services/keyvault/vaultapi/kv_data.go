@@ -3,6 +3,7 @@ package vaultapi
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/facade"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
+	"github.com/lotuscloud/hcp/internal/text/textfile"
 )
 
 var (
@@ -33,8 +35,14 @@ func (x *exchange) readValue(name string, version int) (data params, v v1.Secret
 	if err := x.get(uri, &v); err != nil {
 		return nil, v, err
 	}
-	if data, isObject := asObject([]byte(v.Value)); isObject {
-		return data, v, nil
+	value, err := base64.StdEncoding.DecodeString(v.ValueBase64)
+	if err != nil {
+		return nil, v, err
+	}
+	if text, err := textfile.ToUTF8(value); err == nil {
+		if data, isObject := asObject(text); isObject {
+			return data, v, nil
+		}
 	}
 	field, text := "value", v.Value
 	if text == "" {
