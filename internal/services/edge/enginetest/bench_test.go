@@ -20,6 +20,7 @@ defaults
     timeout connect 3s
     timeout client 1m
     timeout server 1m
+    option http-server-close
 
 frontend site
     bind :8080

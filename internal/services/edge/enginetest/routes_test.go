@@ -25,6 +25,7 @@ func TestRoutesAndProtocols(t *testing.T) {
 	lb.step("gRPC", testGRPC)
 	lb.step("WebSocket", testWebSocket)
 	lb.step("WebSocket beside gRPC", testWebSocketBesideGRPC)
+	lb.step("connections to targets", testTargetConnections)
 	lb.step("rejections", testRejections)
 	lb.step("limits", testLimits)
 }

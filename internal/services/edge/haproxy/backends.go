@@ -116,6 +116,8 @@ func (w *writer) targets(id string) {
 	if r.Protocol == balancer.HTTP2 {
 		// Few servers take a WebSocket over HTTP/2, and the others answer it by closing the whole connection.
 		options += " proto h2 ws h1"
+		// The option http-server-close covers only HTTP/1. Concurrent requests of a client still share a connection.
+		options += " pool-max-conn 0"
 	}
 	w.linef("default-server %s", options)
 	isTaken := map[uint32]bool{}

@@ -105,6 +105,9 @@ timeout client-fin 30s
 timeout http-keep-alive 1m
 timeout server 1m
 timeout tunnel 1h
+# A server may close an idle connection just as a request arrives. That request cannot be repeated, because the server
+# may have acted on it, so each gets a new connection.
+option http-server-close
 # Only a request that no target has received goes to another one.
 retry-on conn-failure
 retries 3

@@ -19,6 +19,9 @@ const (
 	WAFFailures = "waf_failures"
 )
 
+// requestsUnanswered counts the requests whose target has closed the connection, and that got no status from HAProxy either.
+const requestsUnanswered = "requests_unanswered"
+
 // counterMetrics has all keys of that table.
 var counterMetrics = map[string]string{
 	requestsDenied:      requestsDenied,
@@ -84,7 +87,7 @@ func ParseStats(stat, counters string) (Stats, error) {
 	if err != nil || len(rows) < 2 || !strings.HasPrefix(counters, "# table") {
 		return Stats{}, fmt.Errorf("HAProxy sent %.100q and %.100q instead of its statistics", stat, counters)
 	}
-	s := Stats{Counters: map[string]int64{}, Targets: map[string]balancer.TargetStatus{}}
+	s := Stats{Counters: map[string]int64{requestsUnanswered: 0}, Targets: map[string]balancer.TargetStatus{}}
 	columns := map[string]int{}
 	for i, name := range rows[0] {
 		columns[name] = i
@@ -97,6 +100,10 @@ func ParseStats(stat, counters string) (Stats, error) {
 			for column, metric := range frontendMetrics {
 				s.Counters[metric] = number(cell(column))
 			}
+		case strings.HasPrefix(proxy, routePrefix) && server == "BACKEND":
+			// On a client's later requests, HAProxy passes the close on instead of sending 502, and counts no error. Of a
+			// backend's requests, stot has all, scur the running ones, and req_tot those that have ended with a status.
+			s.Counters[requestsUnanswered] += max(number(cell("stot"))-number(cell("scur"))-number(cell("req_tot")), 0)
 		case strings.HasPrefix(proxy, routePrefix) && cell("check_status") != "":
 			status := health(cell("status"), strings.TrimPrefix(cell("check_status"), "* "), cell("check_code"))
 			status.IsBusy = number(cell("scur")) > 0
