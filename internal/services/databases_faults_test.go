@@ -39,6 +39,7 @@ func TestDatabasesAfterFaults(t *testing.T) {
 		"a flavor with its parameters":     resizeWithParameters,
 		"a resize with a silent member":    resizeASilentMember,
 		"a resize through crashes":         resizeThroughCrashes,
+		"consent to a lossy failover":      acceptALossyFailover,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

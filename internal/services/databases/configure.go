@@ -65,10 +65,23 @@ func resume(ctx context.Context, d *Database) error {
 func shrinkStep() step {
 	return step{Name: "lower_parameters", Undo: revertParameters, Do: func(ctx context.Context, d *Database) error {
 		if !d.Status.Private.Group.IsShrinking() {
-			return nil
+			return acceptLoss(ctx, d)
 		}
 		return resume(ctx, d)
 	}}
+}
+
+// acceptLoss tells the members of a database without a primary at once that it is asynchronous. They may need that for a
+// failover, and the later steps of the update wait for one.
+func acceptLoss(ctx context.Context, d *Database) error {
+	if d.Spec.Durability != "asynchronous" {
+		return nil
+	}
+	view, err := servicevms.Look(ctx, d.Job.Store, d.ID, d.Job.Now)
+	if err != nil || view.Leader().Name != "" {
+		return err
+	}
+	return role().Send(ctx, d.Job, d.ID, func(to *desired) { to.Config.IsSynchronous = false })
 }
 
 // revertParameters keeps a parameter that the members refuse out of all later documents.

@@ -53,7 +53,8 @@ func (e *engine) keepErrantLog(ctx context.Context, v view, primary history) (st
 	return dir, account.WriteFile(filepath.Join(dir, noteFile), lost.describe(dir, e.clk.Now().Add(lossRetention)))
 }
 
-// abdicate lets vtorc replace a primary whose data is gone. A replica that has restarted would wait for that primary for ever.
+// abdicate lets vtorc replace a primary whose data is gone, if view.mayAbdicate allows that. A replica that has restarted
+// waits for that primary until then.
 func (e *engine) abdicate(ctx context.Context) error {
 	term := e.current().topology.term
 	dir := filepath.Join(lossesDir, member.Digest(term))
@@ -65,6 +66,10 @@ func (e *engine) abdicate(ctx context.Context) error {
 		return !v.isEmpty || !v.isElected() || v.topology.term != term || !e.isAwaited(ctx, v), nil
 	}
 	if e.chores.Await(ctx, stallTime, "a failover", hasEnded) == nil {
+		e.update(func(v *view) { v.stalledTerm = "" })
+		return nil
+	}
+	if !e.update(func(v *view) { v.stalledTerm = term }).mayAbdicate() {
 		return nil
 	}
 	e.log.Warn("this member lets the replicas start without it, because it has lost its data")

@@ -25,3 +25,25 @@ func TestAWrongClockDoesNotExpireTheLogOfLostCommits(t *testing.T) {
 		}
 	}
 }
+
+// CV12: with synchronous durability, replicas that had dropped their relay logs replaced a primary that had lost its volume.
+func TestAFailoverThatMayLoseCommitsWaitsForConsent(t *testing.T) {
+	for name, c := range map[string]struct {
+		change      func(*view)
+		mayAbdicate bool
+		want        string
+	}{
+		"by default":                    {func(*view) {}, false, "primary no_data failover_blocked"},
+		"the owner accepts the loss":    {func(v *view) { v.spec.IsSynchronous = false }, true, "primary no_data"},
+		"no replica has restarted":      {func(v *view) { v.stalledTerm, v.spec.IsSynchronous = "", false }, false, "primary no_data"},
+		"the wait was in an old term":   {func(v *view) { v.topology.term = "two" }, false, "primary no_data"},
+		"another member has taken over": {func(v *view) { v.topology.primary = "m2" }, false, ""},
+	} {
+		v := healthy("m1")
+		v.server, v.isEmpty, v.stalledTerm, v.spec.IsSynchronous = server{}, true, "one", true
+		c.change(&v)
+		if got := describe(v); got != c.want || v.mayAbdicate() != c.mayAbdicate {
+			t.Errorf("%s: got %q and %t, want %q and %t", name, got, v.mayAbdicate(), c.want, c.mayAbdicate)
+		}
+	}
+}

@@ -46,6 +46,8 @@ type view struct {
 	hasTendedGate   bool
 	hasSteppedAside bool
 	loss            string // describes the last commits that a failover has lost
+	// stalledTerm is set while the replicas wait for this primary, which has lost its volume in that term.
+	stalledTerm string
 	// comparedTerm is the last in which this replica was found to have no transaction that the primary lacks.
 	comparedTerm string
 }
@@ -98,6 +100,14 @@ func (v view) isApplierAbandoned() bool {
 func (v view) isStranded() bool {
 	return !v.spec.IsSingle() && v.topology.primary == v.spec.Member && v.server.version != "" && v.now-v.lostAt > stallTime
 }
+
+func (v view) isAwaitedInVain() bool {
+	return v.isEmpty && v.isElected() && v.stalledTerm != "" && v.stalledTerm == v.topology.term
+}
+
+// mayAbdicate reports whether replicas that have restarted may replace this primary. A restart drops the relay log, which
+// can have the last copy of an acknowledged commit, so that needs an owner who accepts lost commits.
+func (v view) mayAbdicate() bool { return v.isAwaitedInVain() && !v.spec.IsSynchronous }
 
 func (v view) isIsolated() bool {
 	return v.topology.ranks == nil || v.now-v.lostAt > isolationTime && !v.spec.IsSingle()
@@ -233,6 +243,11 @@ func (v view) conditions() (all []protocol.Condition) {
 	}
 	if v.isEmpty && !v.hasOtherPrimary() {
 		all = append(all, member.NoData())
+	}
+	if v.isAwaitedInVain() && !v.mayAbdicate() {
+		all = append(all, condition("failover_blocked", "commits_at_risk",
+			"the primary lost its volume while a replica restarted, so a failover may lose acknowledged commits; "+
+				"to accept that, set durability to asynchronous until the database is available"))
 	}
 	if v.isIsolated() {
 		all = append(all, condition("no_quorum", "etcd_unavailable", "this member cannot reach a majority of the members"))

@@ -260,8 +260,18 @@ func lostInBlackout(g *membertest.Group) {
 		m.Run("start")
 	}
 	g.Replace(primary, g.NewVolume("4G"))
+	g.Send(g.Members...)
+	// CV12: the replicas took over by themselves, although they had dropped their relay logs.
+	g.AwaitCondition(primary, "failover_blocked", true)
+	if g.As(membertest.Login{}, g.Insert) == nil {
+		g.T.Error("a failover has happened without the owner's consent")
+	}
+	g.Config.IsSynchronous = false
 	g.Apply()
 	g.AwaitCondition(primary, "commits_lost", true)
+	g.AwaitCondition(primary, "failover_blocked", false)
+	g.Config.IsSynchronous = true
+	g.Apply()
 }
 
 // droppedRelayLogs loses the primary after its replicas have restarted, and before they have fetched again what they had acknowledged.
