@@ -60,7 +60,7 @@ func planResource(w *World, d Document) Change {
 	if others := w.namesakes(c); len(others) > 0 {
 		return c.refuseMove(others[0])
 	}
-	c.needs, c.Warning = c.keysOf(c.spec.Fields), c.warning()
+	c.needs, c.Warning = append(c.keysOf(c.spec.Fields), c.spec.flavorKeys()...), c.warning()
 	switch {
 	case c.now == nil:
 		c.create()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,4 +34,34 @@ func TestPriceListsAndBudgetsExplainBadInput(t *testing.T) {
 	n.ok("cost --month 2028-02 -o json", `"EUR"`, "2028-02-29")
 	n.refused("cost --from=", "is empty")
 	n.ok("ops price-list delete retail --yes")
+}
+
+// PF2: a price for a flavor that does not exist was accepted. A manifest can still create both together.
+func TestAPriceListNeedsItsFlavors(t *testing.T) {
+	t.Parallel()
+	n := startWithKinds(t, services.All(), filepath.Join(t.TempDir(), "data"))
+	const create = "ops price-list create retail --currency EUR --valid-from 2999-01-01 --prices "
+	n.refused(create+`[{"meter":"vms","price":"1","per":"hour","flavor":"Tiny"}]`, `no flavor "Tiny"`)
+	n.refused(create+`[{"meter":"vms","price":"1","per":"hour","flavor":""}]`, "is empty")
+
+	file := filepath.Join(t.TempDir(), "prices.yaml")
+	const manifest = `apiVersion: hcp/v1
+kind: PriceList
+metadata: {name: retail}
+spec:
+  currency: EUR
+  valid_from: "2999-01-01"
+  prices: [{meter: vms, price: "1", per: hour, flavor: roomy}]
+---
+apiVersion: hcp/v1
+kind: Flavor
+metadata: {name: roomy}
+spec: {vcpus: 2, memory_mib: 1024, disk_gib: 10}
+`
+	if err := os.WriteFile(file, []byte(manifest), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	n.ok("ops apply --dry-run -f " + file)
+	n.ok("ops apply -f " + file)
+	n.ok("price-list get retail -o json", `"roomy"`)
 }

@@ -138,7 +138,10 @@ func preparePriceList(ctx context.Context, o *priceList, env kind.Env) error {
 		}
 	}
 	book.Zone = zone
-	return book.checkFinished(o.ID, next)
+	if err := book.checkFinished(o.ID, next); err != nil {
+		return err
+	}
+	return checkFlavors(ctx, o, env)
 }
 
 // CheckDelete refuses to delete a price list that has priced a finished month.

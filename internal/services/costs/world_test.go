@@ -90,6 +90,7 @@ func (w *world) addList(zone, from, until string, prices ...Price) {
 	spec := PriceListSpec{Currency: "EUR", TimeZone: zone, ValidFrom: from, ValidUntil: until, Prices: prices}
 	r := resource.Resource{Spec: must(json.Marshal(spec)), Status: []byte("{}"), OpsScope: true}
 	r.Meta = resource.Meta{ID: ident.Random().New(hcp.IDKindOf(KindPriceList)), Kind: KindPriceList, Name: from, State: hcp.ResourceActive}
+	r.Generation = 1
 	actor := persistence.ActorRef{Kind: persistence.ActorResource, ID: r.ID}
 	w.check(w.Store.Commit(w.t.Context(), persistence.Commit{Actor: actor, Resource: &r}))
 }
