@@ -75,7 +75,14 @@ func (p *plane) engine() string {
 // openShared opens the store of several nodes. Each must have the key that the
 // first one made: what one seals every other opens.
 func (p *plane) openShared(ctx context.Context) (err error) {
-	store, err := postgres.Open(ctx, postgres.Config{URL: p.cfg.Store, Now: p.clock.Now, Log: p.log, CommitDelay: sharedCommitDelay, PublishAtCommit: true})
+	store, err := postgres.Open(ctx, postgres.Config{
+		URL:               p.cfg.Store,
+		Now:               p.clock.Now,
+		Log:               p.log,
+		CommitDelay:       sharedCommitDelay,
+		PublishAtCommit:   true,
+		AllowAsynchronous: p.cfg.AllowAsynchronousStandby,
+	})
 	if err != nil {
 		return err
 	}

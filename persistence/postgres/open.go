@@ -25,6 +25,8 @@ type Config struct {
 	CommitDelay time.Duration
 	// PublishAtCommit lets events get their positions in their own commit. Publish still counts them.
 	PublishAtCommit bool
+	// AllowAsynchronous accepts a URL with several hosts although commits wait for no standby.
+	AllowAsynchronous bool
 }
 
 // Store is an open database. It implements persistence.Store; any number of
@@ -38,6 +40,8 @@ type Store struct {
 	lanes *lanes
 	// primary is nil if the URL has one host.
 	primary *tracker
+
+	allowsAsynchronous bool
 
 	// position is the highest one that this process has seen: a database with a lower
 	// last one went back in time.
@@ -54,8 +58,8 @@ var _ persistence.Store = (*Store)(nil)
 // *hcp.Error INVALID_REQUEST for a URL that is none, else UNAVAILABLE, and says what
 // to do: reason store_unreachable, store_auth_failed, store_no_database,
 // store_forbidden, store_too_old, store_encoding, store_read_only, store_starting,
-// store_migrating, pool_exhausted, schema_newer or store_unavailable. It never shows
-// the password.
+// store_migrating, store_asynchronous, pool_exhausted, schema_newer or store_unavailable.
+// It never shows the password.
 func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
@@ -67,7 +71,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{now: cfg.Now, conn: conn}
+	s := &Store{now: cfg.Now, conn: conn, allowsAsynchronous: cfg.AllowAsynchronous}
 	if s.primary, err = trackPrimary(ctx, conn, cfg.Log); err != nil {
 		return nil, err
 	}
@@ -108,7 +112,10 @@ func (s *Store) prepare(ctx context.Context, base *pgx.ConnConfig, log *slog.Log
 	if err := server.suits(place(cfg), log); err != nil {
 		return err
 	}
-	if server.syncOff {
+	if err := server.checkReplication(place(cfg), s.primary != nil, s.allowsAsynchronous); err != nil {
+		return err
+	}
+	if server.syncOff || server.syncLocal {
 		base.RuntimeParams["synchronous_commit"] = "on" // what is acknowledged is on disk
 		cfg.RuntimeParams["synchronous_commit"] = "on"
 	}

@@ -47,9 +47,10 @@ func TestContract(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) persistence.Store { return open(t, shared.Database(t)) })
 }
 
+// open allows an asynchronous standby, because many tests list one server twice or promote the only standby.
 func open(t testing.TB, url string) *postgres.Store {
 	t.Helper()
-	s, err := postgres.Open(context.Background(), postgres.Config{URL: url})
+	s, err := postgres.Open(context.Background(), postgres.Config{URL: url, AllowAsynchronous: true})
 	if err != nil {
 		t.Fatal(err)
 	}

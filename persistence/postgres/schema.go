@@ -38,15 +38,19 @@ type server struct {
 	recovery bool
 	fsync    bool
 	syncOff  bool // commits are acknowledged before they are flushed
+
+	syncLocal       bool // commits are acknowledged before a synchronous standby has them
+	waitsForStandby bool
 }
 
 func examine(ctx context.Context, c *pgx.Conn) (server, error) {
 	var s server
 	var fsync, sync string
 	err := c.QueryRow(ctx, `select current_setting('server_version_num')::int, current_setting('server_version'), current_setting('server_encoding'),
-		pg_is_in_recovery(), current_setting('fsync'), current_setting('synchronous_commit')`).
-		Scan(&s.version, &s.name, &s.encoding, &s.recovery, &fsync, &sync)
+		pg_is_in_recovery(), current_setting('fsync'), current_setting('synchronous_commit'), `+waitsForStandby).
+		Scan(&s.version, &s.name, &s.encoding, &s.recovery, &fsync, &sync, &s.waitsForStandby)
 	s.fsync, s.syncOff = fsync == "on", sync == "off"
+	s.syncLocal = sync == "local"
 	return s, err
 }
 

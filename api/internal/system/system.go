@@ -114,7 +114,7 @@ func (s *Handlers) readStatus(c *rest.Call) (none v1.SystemStatus, err error) {
 		return none, err
 	}
 	sys.unsealed = s.Sealing.Stuck()
-	sys.store = storeTrouble(s.Server, c.Ctx)
+	sys.store = slices.Concat(storeTrouble(s.Server, c.Ctx), replicationTrouble(c.Ctx, s.Store))
 	sys.hasEventBus = s.EventConsumers != nil
 	if s.EventBusAttention != nil {
 		sys.infra = slices.Concat(sys.infra, s.EventBusAttention())

@@ -29,7 +29,10 @@ type Config struct {
 
 	// Store is empty for SQLite in the data folder, or a postgres:// URL.
 	Store string
-	Nats  Nats
+	// AllowAsynchronousStandby accepts that a failover between the hosts of Store can lose commits.
+	AllowAsynchronousStandby bool
+
+	Nats Nats
 	// PeerListen is where other nodes bring bytes; PeerAdvertise is what they are told.
 	PeerListen    string
 	PeerAdvertise string
@@ -149,6 +152,8 @@ func Settings() []Setting {
 		text("vault.token_file", "file that contains the Vault token; reread for each request", func(c *Config) *string { return &c.Vault.TokenFile }),
 		text("vault.ca_file", "CA certificates to trust for Vault, in addition to the system's", func(c *Config) *string { return &c.Vault.CAFile }),
 		postgresURL("store", "postgres:// URL of the database shared by all nodes; if empty, SQLite in the data directory is used", func(c *Config) *string { return &c.Store }),
+		onOff("allow-asynchronous-standby", "start although store lists several hosts and commits wait for no standby; "+
+			"a failover can then lose accepted requests", func(c *Config) *bool { return &c.AllowAsynchronousStandby }),
 		natsURLs("nats.url", "comma-separated URLs of external NATS servers; if empty, the embedded server is used", func(c *Config) *string { return &c.Nats.URL }),
 		maybeAddress("nats.listen", "client listen address of the embedded NATS server, for event subscribers and for nodes that do not run their own", func(c *Config) *string { return &c.Nats.Listen }),
 		maybeAddress("nats.cluster_listen", "listen address of the embedded NATS server for routes from other nodes", func(c *Config) *string { return &c.Nats.ClusterListen }),
