@@ -31,8 +31,8 @@ func TestApplyOfARegisteredKindIsIdempotent(t *testing.T) {
 	s.hcpctl(applyInput, fullCrate, lowShelf, topShelf).expect(t, 0, "", "No changes: 3")
 	s.hcpctl(applyInput, "BigCrate box | shelf: "+s.find("low").ID+", spares: ['"+s.find("top").LRN()+"']").expect(t, 0, "", "No changes: 1")
 	export := s.pipe("", "export").expect(t, 0, "shelf: low", "").out
-	if strings.Contains(export, "shelf_") || strings.Contains(export, "weight") {
-		t.Errorf("the export has an ID or a read-only field:\n%s", export)
+	if strings.Count(export, "shelf_") > strings.Count(export, "    id: shelf_") || strings.Contains(export, "weight") {
+		t.Errorf("the export refers to an ID, or has a read-only field:\n%s", export)
 	}
 	s.pipe(export, applyInput).expect(t, 0, "", "No changes: 3")
 	s.wantChanges()

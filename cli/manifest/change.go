@@ -61,6 +61,8 @@ type Change struct {
 	Steps []Step `json:"-"`
 	// VM is the existing VM that the document resolved to, or that its volume belongs to.
 	VM hcp.VMID `json:"-"`
+	// Target is the ID of what a delete removes.
+	Target string `json:"-"`
 	// Busy is the VM or resource that a job works on: what is to be done shows when that has ended.
 	Busy hcp.VMID `json:"-"`
 	// Judge asks the server whether it would do it; nil: only the doing tells.
@@ -71,6 +73,8 @@ type Change struct {
 	needs, uses []string
 	// stored is the resource of a registered kind as the plan found it.
 	stored v1.Resource
+	// goesToBin says that the VM of a delete will stay in the recycle bin. The delete's dry run sets it.
+	goesToBin *bool
 }
 
 // Step is one call of a change.
@@ -129,7 +133,7 @@ func (d Document) key() string { return thing(d.Kind, d.Meta.Project, d.identity
 // this need not be tried.
 func (c Change) Needs(other Change) bool {
 	k, _ := c.Document.kind()
-	needs := append(c.Document.referredKeys(), thing("Project", "", c.Project))
+	needs := slices.Concat(c.Document.referredKeys(), c.needs, []string{thing("Project", "", c.Project)})
 	switch spec := c.Document.Spec.(type) {
 	case *Volume:
 		needs = append(needs, thing("VM", c.Project, spec.VM))

@@ -20,6 +20,9 @@ func ResolveConflicts(ctx context.Context, at Clients, changes []Change) []Chang
 		if _, isRegistered := c.Document.Spec.(*Resource); !isRegistered || c.Judge == nil || !slices.ContainsFunc(changes, mayGiveWay) {
 			continue
 		}
+		if c.Verb == Delete {
+			continue
+		}
 		err := c.Judge(ctx, at)
 		if !hcp.IsCode(err, hcp.CodeConflict) {
 			continue
@@ -40,7 +43,24 @@ func ResolveConflicts(ctx context.Context, at Clients, changes []Change) []Chang
 			changes[i].Judge, changes[i].Steps = nil, slices.Insert(slices.Clip(c.Steps), 0, holder.release(field))
 		}
 	}
-	return changes
+	return deletesLast(changes)
+}
+
+// deletesLast postpones each delete that makes way for another change, and all that needs it, until the rest of the plan
+// has succeeded.
+func deletesLast(changes []Change) []Change {
+	var first, last []Change
+	for _, c := range changes {
+		if c.Verb == Delete || c.Verb != Keep && slices.ContainsFunc(last, c.Needs) {
+			last = append(last, c)
+		} else {
+			first = append(first, c)
+		}
+	}
+	if !slices.ContainsFunc(last, func(c Change) bool { return c.Verb != Delete }) {
+		return changes
+	}
+	return append(first, last...)
 }
 
 // release returns the step that clears a field of the change's resource, unless the change has already been made.

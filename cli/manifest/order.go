@@ -88,6 +88,9 @@ func usersFirst(deletes []Change) []Change {
 
 // WaitsFor reports whether the change may start only after an earlier change of the plan has ended.
 func (c Change) WaitsFor(earlier Change) bool {
+	if c.Verb == Delete && earlier.Verb != Delete && (earlier.Verb != Keep || earlier.Busy != "") {
+		return true // The delete is left out if that change fails.
+	}
 	return c.Kind != earlier.Kind || len(c.needs) > 0 && slices.Contains(c.needs, earlier.Document.key()) ||
 		c.Verb == Delete && len(earlier.uses) > 0 && slices.Contains(earlier.uses, c.Document.key())
 }

@@ -67,7 +67,12 @@ func PlanDelete(w *World, docs []Document) []Change {
 func (w *World) Again(c Change, before *World) Change {
 	w.coming, w.claimed, w.declared = maps.Clone(before.coming), before.claimed, before.declared
 	w.attached = before.attached
-	return w.one(c.Document, c.Verb == Delete)
+	now := w.one(c.Document, c.Verb == Delete)
+	if now.Verb == Delete && now.Target != c.Target {
+		return now.refuse(hcp.Errorf(hcp.CodeConflict, "changed_meanwhile", "%s was replaced after the plan was computed", c.Title()).
+			WithHint("run the command again, and review its plan"))
+	}
+	return now
 }
 
 // isComing reports whether the same plan creates any of these resources.

@@ -97,7 +97,13 @@ func removeAttachment(w *World, d Document) Change {
 	if now.VM == "" || now.VM != s.vms[d.Spec.(*VolumeAttachment).VM].ID || now.State == hcp.VolumeDetached {
 		return c
 	}
-	w.detaching[now.ID], c.Verb = true, Delete
-	c.detachIndependentVolume(now)
+	w.detaching[now.ID] = true
+	c.removeAttachment(now)
 	return c
+}
+
+func (c *Change) removeAttachment(v hcp.VolumeView) {
+	c.remove(string(v.ID), "")
+	c.detachIndependentVolume(v)
+	(&onVM{c: c, vm: string(v.VM)}).tryFirst(onVolume(v.ID, (*client.Project).DetachVolume))
 }

@@ -3,6 +3,7 @@ package manifest
 import (
 	"context"
 
+	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -30,9 +31,11 @@ func (c Change) GivesOperatorRole() bool {
 }
 
 func removeBinding(w *World, d Document) Change {
-	c := changeOf(d)
 	now, there := w.binding(d)
-	return c.remove(there, "", func(ctx context.Context, at Clients) error { return at.Ops.DeleteBinding(ctx, now.ID) })
+	if !there {
+		return changeOf(d)
+	}
+	return removeRecord(d, now.ID, (*client.Ops).DeleteBinding)
 }
 
 func (w *World) binding(d Document) (hcp.RoleBinding, bool) {

@@ -167,7 +167,11 @@ func removeIndependentVolume(w *World, d Document) Change {
 	case now.Activity != "":
 		c.Busy = hcp.VMID(now.ID)
 	}
-	c.remove(true, "all data on the volume is permanently deleted", nil)
+	c.remove(string(now.ID), "all data on the volume is permanently deleted")
 	c.deleteIndependentVolume(now)
+	c.Judge = func(ctx context.Context, at Clients) error {
+		_, err := at.Project(c.Project).Volumes().Delete(ctx, c.Target, client.DryRun())
+		return err
+	}
 	return c
 }

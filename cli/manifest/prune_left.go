@@ -32,9 +32,8 @@ func (w *World) PruneAttachments(labels map[string]string, docs []Document) (cha
 			if len(labels) == 0 || !hasLabels(labelsOf(v), labels) || !isAttached || declared[c.Document.key()] {
 				continue
 			}
-			c.Verb = Delete
+			c.removeAttachment(v)
 			c.field(Field{Name: "vm", Old: v.VMName, New: "none", Risk: Destructive, Note: detachNote(v)})
-			c.detachIndependentVolume(v)
 			changes = append(changes, c)
 		}
 	}

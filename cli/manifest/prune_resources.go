@@ -43,10 +43,7 @@ func (w *World) PruneResources(ctx context.Context, labels map[string]string, do
 				return nil, err
 			}
 			c.uses, c.stored = c.keysOf(r.Fields), r
-			c.delete()
-			if slices.ContainsFunc(spec.Kind.Fields, c.isProtectedBy) {
-				c.refuse(protected(c.Change))
-			}
+			c.remove()
 			changes = append(changes, c.Change)
 		}
 	}

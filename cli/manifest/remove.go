@@ -8,51 +8,57 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
-// remove makes the change a delete when the thing is there.
-func (c *Change) remove(there bool, note string, send func(ctx context.Context, at Clients) error) Change {
-	if there {
-		c.Verb = Delete
-		if note != "" {
-			c.Fields = append(c.Fields, Field{Name: "data", New: "none", Note: note})
-		}
-		if send != nil {
-			c.call("delete", send)
-		}
+// remove makes the change the delete of the thing with that ID.
+func (c *Change) remove(id, note string) {
+	c.Verb, c.Target = Delete, id
+	if note != "" {
+		c.Fields = append(c.Fields, Field{Name: "data", New: "none", Note: note})
 	}
-	return *c
+}
+
+// recordDelete is a request that deletes a record without a job.
+type recordDelete func(o *client.Ops, ctx context.Context, id string, opts ...client.CallOption) error
+
+// removeRecord plans an operator's delete and its dry run. id is empty if there is nothing to delete.
+func removeRecord(d Document, id string, send recordDelete) Change {
+	c := changeOf(d)
+	if id != "" {
+		c.remove(id, "")
+		c.call("delete", func(ctx context.Context, at Clients) error { return send(at.Ops, ctx, id) })
+		c.Judge = func(ctx context.Context, at Clients) error { return send(at.Ops, ctx, id, client.DryRun()) }
+	}
+	return c
 }
 
 func removeOrg(w *World, d Document) Change {
-	c := changeOf(d)
-	_, there := named(w.ops.orgs, c.Name, orgKey)
-	return c.remove(there, "", func(ctx context.Context, at Clients) error { return at.Ops.DeleteOrg(ctx, c.Name) })
+	now, _ := named(w.ops.orgs, d.Meta.Name, orgKey)
+	return removeRecord(d, string(now.ID), (*client.Ops).DeleteOrg)
 }
 
 func removeProject(w *World, d Document) Change {
-	c := changeOf(d)
-	_, there := named(w.ops.projects, c.Name, projectKey)
-	return c.remove(there, "", func(ctx context.Context, at Clients) error { return at.Ops.DeleteProject(ctx, c.Name) })
+	now, _ := named(w.ops.projects, d.Meta.Name, projectKey)
+	return removeRecord(d, string(now.ID), (*client.Ops).DeleteProject)
 }
 
 // removeQuota leaves the limits: they go with what they are of.
 func removeQuota(_ *World, d Document) Change { return changeOf(d) }
 
 func removeFlavor(w *World, d Document) Change {
-	c := changeOf(d)
-	_, there := named(w.ops.flavors, c.Name, flavorKey)
-	return c.remove(there, "", func(ctx context.Context, at Clients) error { return at.Ops.DeleteFlavor(ctx, c.Name) })
+	now, _ := named(w.ops.flavors, d.Meta.Name, flavorKey)
+	return removeRecord(d, string(now.ID), (*client.Ops).DeleteFlavor)
 }
 
 func removeZone(w *World, d Document) Change {
-	c := changeOf(d)
-	_, there := named(w.ops.zones, c.Name, zoneKey)
-	return c.remove(there, "", func(ctx context.Context, at Clients) error { return at.Ops.DeleteZone(ctx, c.Name) })
+	now, _ := named(w.ops.zones, d.Meta.Name, zoneKey)
+	return removeRecord(d, string(now.ID), (*client.Ops).DeleteZone)
 }
 
 func removeNetwork(w *World, d Document) Change {
-	c := changeOf(d)
 	now, there := w.network(d)
-	return c.remove(there, "", func(ctx context.Context, at Clients) error { return at.Ops.DeleteNetwork(ctx, string(now.ID)) })
+	if !there {
+		return changeOf(d)
+	}
+	return removeRecord(d, string(now.ID), (*client.Ops).DeleteNetwork)
 }
 
 func removeGroup(w *World, d Document) Change {
@@ -62,9 +68,17 @@ func removeGroup(w *World, d Document) Change {
 		return c.refuse(err)
 	}
 	now, there := p.groups[c.Name]
-	return c.remove(there, "", func(ctx context.Context, at Clients) error {
-		return at.Project(c.Project).DeletePlacementGroup(ctx, string(now.ID))
+	if !there {
+		return c
+	}
+	c.remove(string(now.ID), "")
+	c.call("delete", func(ctx context.Context, at Clients) error {
+		return at.Project(c.Project).DeletePlacementGroup(ctx, c.Target)
 	})
+	c.Judge = func(ctx context.Context, at Clients) error {
+		return at.Project(c.Project).DeletePlacementGroup(ctx, c.Target, client.DryRun())
+	}
+	return c
 }
 
 // removeVM goes through the recycle bin of the project. Data volumes stay.
@@ -87,8 +101,14 @@ func (c *Change) removeVM(now hcp.VMView) Change {
 		return c.refuse(hcp.Errorf(hcp.CodeConflict, "protected", "%s has deletion protection enabled", now.Name).
 			WithHint("disable deletion protection first: hcpctl vm update " + now.Name + " --no-protect"))
 	}
-	c.remove(true, "", nil)
+	c.remove(string(now.ID), "")
 	(&onVM{c: c, vm: string(now.ID)}).do("delete", (*client.Project).DeleteVM)
+	c.goesToBin = new(bool)
+	c.Judge = func(ctx context.Context, at Clients) error {
+		accepted, err := at.Project(c.Project).DeleteVM(ctx, c.Target, client.DryRun())
+		*c.goesToBin = accepted.Job.Kind == hcp.JobBin
+		return err
+	}
 	return *c
 }
 
@@ -104,13 +124,25 @@ func removeVolume(w *World, d Document) Change {
 	if i < 0 {
 		return c
 	}
-	c.remove(true, "all data on the volume is permanently deleted", nil)
+	c.remove(string(vm.Volumes[i].ID), "all data on the volume is permanently deleted")
 	at := &onVM{c: &c, vm: string(vm.ID)}
+	first := onVolume(vm.Volumes[i].ID, (*client.Project).DeleteVolume)
 	if vm.Volumes[i].State == hcp.VolumeAttached {
-		at.do("detach volume", onVolume(vm.Volumes[i].ID, (*client.Project).DetachVolume))
+		first = onVolume(vm.Volumes[i].ID, (*client.Project).DetachVolume)
+		at.do("detach volume", first)
 	}
 	at.do("delete volume", onVolume(vm.Volumes[i].ID, (*client.Project).DeleteVolume))
+	at.tryFirst(first)
 	return c
+}
+
+// tryFirst makes a call the dry run of the change.
+func (o *onVM) tryFirst(send vmCall) {
+	project, vm := o.c.Project, o.vm
+	o.c.Judge = func(ctx context.Context, at Clients) error {
+		_, err := send(at.Project(project), ctx, vm, client.DryRun())
+		return err
+	}
 }
 
 // Prune plans the delete of the VMs that have all these labels and stand in no document.

@@ -19,16 +19,19 @@ func (c *resourceChange) delete() {
 		}
 		return result, err
 	})
-	c.Judge = nil // It may be in use until the earlier deletes of the plan have run.
 }
 
-// checkEmpty is the dry run of a delete that only its data can fail, because no other delete of the plan would remove that.
-func (c *resourceChange) checkEmpty(ctx context.Context, at Clients) error {
-	_, err := at.In(c.Project).Resources(c.spec.Kind).Delete(ctx, c.now.ID, client.DryRun())
-	if hcp.IsCode(err, hcp.CodeConflict) && strings.HasSuffix(hcp.AsError(err).Reason, "_not_empty") {
-		return err
+// remove plans the delete of a resource that is not wanted any more, for delete -f and for a prune alike.
+func (c *resourceChange) remove() {
+	if slices.ContainsFunc(c.spec.Kind.Fields, c.isProtectedBy) {
+		c.refuse(protected(c.Change))
+		return
 	}
-	return nil
+	c.Target = c.now.ID
+	c.delete()
+	if c.now.Activity != "" {
+		c.Busy = hcp.VMID(c.now.ID)
+	}
 }
 
 func (c *resourceChange) isProtectedBy(f v1.KindField) bool {
@@ -54,14 +57,8 @@ func removeResource(w *World, d Document) Change {
 	case c.now.Parent != "":
 		c.refuse(hcp.Errorf(hcp.CodeConflict, "owned", "%s belongs to %s and is deleted only with it", c.Title(), c.now.Parent).
 			WithHint("remove the document"))
-	case slices.ContainsFunc(c.spec.Kind.Fields, c.isProtectedBy):
-		c.refuse(protected(c.Change))
 	default:
-		c.delete()
-		c.Judge = c.checkEmpty
-		if c.now.Activity != "" {
-			c.Busy = hcp.VMID(c.now.ID)
-		}
+		c.remove()
 	}
 	return c.Change
 }

@@ -15,6 +15,7 @@ type Metadata struct {
 	Server  string            `json:"server,omitempty" doc:"URL of the only server that this document can be applied to. If omitted, any server is allowed"`
 	Labels  map[string]string `json:"labels,omitzero" doc:"Complete set of labels. If omitted, existing labels are kept"`
 	ID      string            `json:"id,omitempty" minLength:"1" doc:"ID of the existing resource that the document describes. Such a document never creates a resource"`
+	Origin  *Origin           `json:"origin,omitempty" doc:"Where hcpctl export found the resource. hcpctl delete refuses the document elsewhere"`
 }
 
 // VM is a virtual machine. The last three fields count when it is made and are not looked

@@ -114,8 +114,11 @@ func (p *project) changes(k kind.Kind, manifest, command string) []plannedChange
 	return changes.Items
 }
 
-// sortedLines leaves out the order of the documents, which are created in parallel.
-func sortedLines(text string) string { return strings.Join(slices.Sorted(strings.Lines(text)), "") }
+// sortedLines leaves out the order of the documents, which are created in parallel, and their origins.
+func sortedLines(text string) string {
+	text = regexp.MustCompile(`(?m)^  origin:\n(    .*\n)+`).ReplaceAllString(text, "")
+	return strings.Join(slices.Sorted(strings.Lines(text)), "")
+}
 
 // sortsOf returns the keys without the unique parts of their IDs.
 func sortsOf(c contents) (sorts []string) {

@@ -41,8 +41,9 @@ resource. All files are read and validated, and the plan is shown, before anythi
 
 Fields in a manifest are set exactly as written; omitted fields keep their current values.
 Resources that are in no manifest are left alone unless you pass --prune, which asks for
-confirmation. Detaching a disk requires --allow-destructive, and stopping a VM to resize it
-requires --allow-stop. Applying the same manifests again changes nothing.`
+confirmation and deletes nothing after a change has failed. Detaching a disk requires
+--allow-destructive, and stopping a VM to resize it requires --allow-stop. Applying the same
+manifests again changes nothing.`
 
 func Command(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
@@ -151,7 +152,9 @@ func DeleteFilesCommand(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete -f FILE...", Short: "Delete the resources listed in manifests", Args: a.WantArgs(0, 0, ""),
 		Long: "Delete the resources listed in manifests, in reverse order of creation. VMs go to the project's recycle bin, if it has one, and their data volumes are kept; " +
-			"a Volume or IndependentVolume that has its own document is permanently deleted with its data.",
+			"a Volume or IndependentVolume that has its own document is permanently deleted with its data.\n\n" +
+			"The server checks every delete before the first one is made, and no delete begins after one has failed. " +
+			"A document from hcpctl export is refused on another server or in another project.",
 		Example: command.Examples(command.Example("Delete after a confirmation prompt", "delete -f web.yaml"),
 			command.Example("Skip the confirmation prompt", "delete -f deploy/ --yes")),
 	}
@@ -169,6 +172,9 @@ func DeleteFilesCommand(a *command.App) *cobra.Command {
 			return err
 		}
 		if err := p.emptyScopes(); err != nil {
+			return err
+		}
+		if err := p.refuseCopies(cmd.Context()); err != nil {
 			return err
 		}
 		all := consent{destructive: true, stop: true} // the question is about it
@@ -197,6 +203,7 @@ type plan struct {
 	a       *command.App
 	docs    []manifest.Document
 	skipped []string // why each link that may lead to more manifests was not followed
+	empty   []string // the files and directories that declare nothing
 	world   *manifest.World
 	clients manifest.Clients
 	changes []manifest.Change

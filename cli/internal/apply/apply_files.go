@@ -19,8 +19,12 @@ func (p *plan) readDocuments(paths []string) error {
 	}
 	var found manifestFiles
 	for _, path := range paths {
+		before := len(found.files)
 		if err := found.add(a.ExpandHome(path)); err != nil {
 			return err
+		}
+		if len(found.files) == before && hasNoManifests(a.ExpandHome(path)) {
+			p.empty = append(p.empty, path)
 		}
 	}
 	p.skipped = found.skipped()
@@ -35,11 +39,30 @@ func (p *plan) readDocuments(paths []string) error {
 		}
 		docs, wrong := manifests(a).Parse(name, text)
 		p.docs, problems = append(p.docs, docs...), append(problems, wrong...)
+		if len(docs) == 0 && len(wrong) == 0 {
+			p.empty = append(p.empty, name)
+		}
 	}
 	if len(problems) == 0 && len(p.docs) == 0 {
 		return failure.Usage("no_documents", "no documents found in %s", strings.Join(paths, ", "))
 	}
+	for _, name := range p.empty {
+		a.Warn(noDocumentsIn(name))
+	}
 	return inFiles(problems)
+}
+
+// hasNoManifests tells an empty directory from one whose files were already reached by another path.
+func hasNoManifests(path string) bool {
+	var own manifestFiles
+	return own.add(path) == nil && len(own.files) == 0
+}
+
+func noDocumentsIn(name string) string {
+	if name == "-" {
+		name = "standard input"
+	}
+	return name + " has no documents"
 }
 
 // inFiles is the failure of files that are wrong; nil when none is.

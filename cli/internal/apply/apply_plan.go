@@ -19,13 +19,14 @@ import (
 const judgeParallel = 16
 
 // judge asks the server about all that it can judge before it is made: rights, quota, and
-// each create. Its error is of the plan as a whole.
+// each change. Its error is of the plan as a whole.
 func (p *plan) judge(ctx context.Context) error {
 	p.changes = manifest.ResolveConflicts(client.OnWarning(ctx, nil), p.clients, p.changes)
 	if err := manifest.Rights(ctx, p.clients, p.changes); err != nil {
 		return p.a.About("", "", "").Failed(err)
 	}
-	for i, err := range p.dryRun(ctx, anyChange) {
+	refusals := p.dryRun(ctx, anyChange)
+	for i, err := range manifests(p.a).Obstacles(client.OnWarning(ctx, nil), p.clients, p.changes, refusals) {
 		if err != nil {
 			p.changes[i] = p.changes[i].Refuse(err)
 		}
@@ -120,7 +121,9 @@ func refused(a *command.App, c manifest.Change) *failure.Error {
 	about := a.About("", "", "")
 	if _, answered := errors.AsType[*client.Problem](c.Refused); answered {
 		verb := "create"
-		if c.Exists() {
+		if c.Target != "" {
+			verb = "delete"
+		} else if c.Exists() {
 			verb = "update"
 		}
 		about = at(a, c).About(c.Noun(), c.Name, verb)

@@ -39,6 +39,10 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 		f := failure.Usage("unreadable", "--prune must read every manifest, but %s; nothing was done", strings.Join(p.skipped, ", and "))
 		f.Hint = "repair, rename or remove the link, or start its name with a dot to have it ignored"
 		return f
+	case len(p.empty) > 0: // A failed generator or a full disk leaves such a file, and its resources would be pruned.
+		f := failure.Usage("no_documents", "--prune cannot tell what to keep, because %s; nothing was done", noDocumentsIn(p.empty[0]))
+		f.Hint = "restore its documents; if their resources are meant to be deleted, remove the file or omit it from --file"
+		return f
 	}
 	p.changes = append(p.changes, p.world.PruneAttachments(labels, p.docs)...) // A VM in the recycle bin would keep its volumes.
 	done := map[string]bool{}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -53,12 +54,14 @@ type applying struct {
 	w     *command.WaitFlags
 	allow consent
 	show  command.Progress
+	// failed is the first change that has failed.
+	failed atomic.Pointer[manifest.Change]
 }
 
-// run does what the plan says, kind after kind. What does not need a thing that failed
-// goes on.
+// run does what the plan says, kind after kind. After a failure, the creates and updates that do not need the failed
+// change go on, but no delete begins.
 func (p *plan) run(ctx context.Context, w *command.WaitFlags, allow consent) error {
-	r := &applying{p, w, allow, newApplyProgress(p.a, w.Progress, p.changes)}
+	r := &applying{plan: p, w: w, allow: allow, show: newApplyProgress(p.a, w.Progress, p.changes)}
 	titles, failures := make([]string, len(p.changes)), make([]*failure.Error, len(p.changes))
 	var done []applied
 	for begin := 0; begin < len(p.changes); {
@@ -75,6 +78,7 @@ func (p *plan) run(ctx context.Context, w *command.WaitFlags, allow consent) err
 			}
 			verb, err := r.one(p.warningAbout(ctx, c), &c)
 			if err != nil {
+				r.failed.CompareAndSwap(nil, &c)
 				failures[begin+i] = p.a.ExplainFailure(ctx, err)
 			}
 			return applied{c, verb}, err
@@ -108,6 +112,18 @@ func (p *plan) needed(c manifest.Change, before []*failure.Error) *failure.Error
 	return nil
 }
 
+// heldBack refuses to begin a delete once any change has failed, because the resource may be all that is left of what
+// that change was meant to replace.
+func (r *applying) heldBack(c manifest.Change) error {
+	failed := r.failed.Load()
+	if failed == nil || c.Verb != manifest.Delete {
+		return nil
+	}
+	return &failure.Error{Code: hcp.CodeConflict, Reason: "not_begun",
+		Message: c.Title() + " was not deleted, because " + failed.Title() + " failed",
+		Hint:    "fix that error and run the command again"}
+}
+
 var changeResults = map[manifest.Verb]string{manifest.Keep: "unchanged", manifest.Create: "created", manifest.Update: "updated", manifest.Delete: "deleted"}
 
 // one makes one change, and says what it did. When somebody else was faster, or a job was
@@ -125,6 +141,9 @@ func (r *applying) one(ctx context.Context, shown *manifest.Change) (result stri
 			return "", refused(r.a, c)
 		}
 		if err := tooMuch(r.a, c, r.allow); err != nil { // it may have come up meanwhile
+			return "", err
+		}
+		if err := r.heldBack(c); err != nil {
 			return "", err
 		}
 		r.amend(shown, c)

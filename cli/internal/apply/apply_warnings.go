@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -16,7 +17,7 @@ func (p *plan) dryRun(ctx context.Context, isSelected func(manifest.Change) bool
 	names := make([]string, len(p.changes))
 	_, _ = command.ForIndex(ctx, p.a, judgeParallel, names, func(ctx context.Context, i int) (struct{}, error) {
 		if c := p.changes[i]; c.Judge != nil && isSelected(c) {
-			keep := func(text string) { p.foreseen[i] = append(p.foreseen[i], c.At+": "+text) }
+			keep := func(text string) { p.foreseen[i] = append(p.foreseen[i], attributed(c, text)) }
 			errs[i] = c.Judge(client.OnWarning(ctx, keep), p.clients)
 		}
 		return struct{}{}, nil
@@ -43,5 +44,10 @@ func (p *plan) warnOfDryRuns() {
 
 // warningAbout returns a context that prints the server's warnings with the position of a change's document.
 func (p *plan) warningAbout(ctx context.Context, c manifest.Change) context.Context {
-	return client.OnWarning(ctx, func(text string) { p.a.Warn(c.At + ": " + text) })
+	return client.OnWarning(ctx, func(text string) { p.a.Warn(attributed(c, text)) })
+}
+
+// attributed puts the position of a document before a warning. What is pruned has no document, so it is named instead.
+func attributed(c manifest.Change, warning string) string {
+	return cmp.Or(c.At, c.Title()) + ": " + warning
 }

@@ -19,6 +19,8 @@ func ExportCommand(a *command.App) *cobra.Command {
 			"the operator resources. Applying a fresh export changes nothing. Resources that another resource owns are not exported. A VM's user data, SSH keys and placement constraints are write-only and are not exported.\n\n" +
 			"Backups that a schedule made are not exported. The document of any other backup or volume snapshot has its ID, " +
 			"so that applying it never takes a new one.\n\n" +
+			"Each document records its origin. It can be applied anywhere, but hcpctl delete refuses it " +
+			"on another server or in another project.\n\n" +
 			"Kinds: " + kindsText(a) + ".",
 		Example: command.Examples(command.Example("Export the current project", "export > project.yaml"),
 			command.Example("Export one VM", "export vm/web-1"),
@@ -42,7 +44,12 @@ func ExportCommand(a *command.App) *cobra.Command {
 		if docs = chosen(docs, args); len(args) > 0 && len(docs) == 0 {
 			return a.About("", "", "").Failed(notThere(args))
 		}
-		for _, d := range docs {
+		here, err := locate(cmd.Context(), a)
+		if err != nil {
+			return err
+		}
+		for i, d := range docs {
+			docs[i].Meta.Origin = here.originOf(d, d.ID)
 			if d.Warning != "" {
 				a.Warn(d.Warning)
 			}
