@@ -41,9 +41,23 @@ def invalid(message: str, hint: str = "") -> HcpError:
     return HcpError("INVALID_REQUEST", "invalid_option", message, hint)
 
 
+class Difference(HcpError):
+    """The resource has another value than the task, and cannot be given that of the task."""
+
+    def __init__(self, option: str, old: object, new: object, hint: str) -> None:
+        super().__init__("CONFLICT", "cannot_change", f"{option} cannot be changed from {old} to {new}", hint)
+        self.option, self.old, self.new = option, old, new
+
+
 def immutable(option: str, old: object, new: object, hint: str = "") -> HcpError:
-    return HcpError("CONFLICT", "cannot_change", f"{option} cannot be changed from {old} to {new}",
-                    hint or "omit the option, set it to the current value, or delete the resource first")
+    return Difference(option, old, new,
+                      hint or "omit the option, set it to the current value, or delete the resource first")
+
+
+def not_selected(option: str, actual: object, wanted: object) -> HcpError:
+    return HcpError("CONFLICT", "selector_mismatch",
+                    f"nothing was deleted, because the resource has {option} {actual}, and the task has {wanted}",
+                    "check the server, the project and the name; to delete this resource, correct or omit the option")
 
 
 def response_error(status: int, headers: Message, body: bytes) -> HcpError:

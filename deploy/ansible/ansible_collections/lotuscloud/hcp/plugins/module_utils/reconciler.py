@@ -13,7 +13,7 @@ from ansible.module_utils.basic import AnsibleModule, _load_params
 
 from .api import OPS_PATH, Client
 from .connection import CONNECTION_SPEC, Connection, reject_empty
-from .errors import HcpError, Json, invalid
+from .errors import Difference, HcpError, Json, invalid, not_selected
 from .lookup import string_map
 
 WAIT_SPEC: Json = {"wait": {"type": "bool", "default": True}, "wait_timeout": {"type": "int", "default": 600}}
@@ -105,6 +105,19 @@ class Reconciler(ABC):
     def delete(self, current: Json) -> list[Step]:
         ...
 
+    def check_identity(self, current: Json) -> None:
+        """Raises a Difference if an option that tells the resource from a namesake has another value."""
+
+    def check_selectors(self, current: Json) -> None:
+        """Refuses to delete a resource that has the name, but is not the one that the task describes."""
+        for key, wanted in string_map("labels", self.options.get("labels") or {}).items():
+            if (actual := (current.get("labels") or {}).get(key)) != wanted:
+                raise not_selected(f"labels.{key}", "unset" if actual is None else repr(actual), repr(wanted))
+        try:
+            self.check_identity(current)
+        except Difference as difference:
+            raise not_selected(difference.option, difference.old, difference.new) from None
+
     def unsettled(self, current: Json | None) -> str:
         """Says what has to end before a plan can be trusted, or returns ""."""
         return f"the job {current['activity']} is still active" if current and current.get("activity") else ""
@@ -133,7 +146,10 @@ class Reconciler(ABC):
 
     def plan(self, current: Json | None) -> list[Step]:
         if self.options["state"] == "absent":
-            return self.delete(current) if current else []
+            steps = self.delete(current) if current else []
+            if current and steps:
+                self.check_selectors(current)
+            return steps
         return self.update(current) if current else self.create()
 
     def reconcile(self) -> Json:

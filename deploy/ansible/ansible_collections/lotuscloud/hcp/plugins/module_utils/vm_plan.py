@@ -107,6 +107,17 @@ class VM(Reconciler):
             step.resolves = ("deletion_protected",)
         return [*steps, Step("delete", "DELETE", self.path(current), resolves=("name_taken",)), *self.create()]
 
+    def check_identity(self, current: Json) -> None:
+        self.check_immutable(current)
+        nics = self.with_subnet_names(current)
+        for ref in self.options["networks"] or ():
+            if not any(_is_on(nic, ref) for nic in nics):
+                raise immutable("networks", ", ".join(nic.get("network") or "default" for nic in nics) or "none", ref)
+        for ref, address in string_map("addresses", self.options["addresses"] or {}).items():
+            actual = next((nic.get("address") for nic in nics if _is_on(nic, ref)), None)
+            if not _is_address(address, actual):
+                raise immutable(f"addresses.{ref}", actual or "none", address)
+
     def check_immutable(self, vm: Json) -> None:
         image, wanted = vm["image"], self.options["image"]
         if wanted and not refers_to(wanted, image) and wanted != f"{image['name']}@{image['version']}":
@@ -249,6 +260,10 @@ class VM(Reconciler):
 
     def path(self, vm: Json) -> str:
         return f"{self.project}/vms/{vm['id']}"
+
+
+def _is_on(nic: Json, network: str) -> bool:
+    return bool(nic.get("network") == network or nic.get("subnet") and nic["subnet"] == id_in(network))
 
 
 def _is_address(wanted: str, actual: str | None) -> bool:

@@ -22,7 +22,9 @@ options:
     type: str
     required: true
   state:
-    description: C(absent) deletes the volume and its data. It must be detached and have no snapshots.
+    description:
+      - C(absent) deletes the volume and its data. It must be detached and have no snapshots.
+      - The task then fails if the volume lacks one of I(labels), or has another size, zone, storage class or key.
     type: str
     choices: [present, absent]
     default: present
@@ -136,6 +138,11 @@ class IndependentVolume(Reconciler):
         if size is not None and size > current["size_gib"]:
             steps.append(Step("grow", "POST", path + "/grow", {"size_gib": size}, {"size_gib": size}))
         return steps
+
+    def check_identity(self, current: Json) -> None:
+        self.check_location(current)
+        if self.options["size_gib"] not in (None, current["size_gib"]):
+            raise immutable("size_gib", current["size_gib"], self.options["size_gib"])
 
     def check_location(self, current: Json) -> None:
         remedy = "restore the value, or create another volume and copy the data to it"

@@ -18,7 +18,7 @@ options:
     type: str
     required: true
   state:
-    description: Whether the group exists.
+    description: Whether the group exists. C(absent) fails if the group differs from another option of the task.
     type: str
     choices: [present, absent]
     default: present
@@ -84,11 +84,14 @@ class PlacementGroup(Reconciler):
         return [Step("create", "POST", self.project + "/placement-groups", body, body)]
 
     def update(self, current: Json) -> list[Step]:
+        self.check_identity(current)
+        return []
+
+    def check_identity(self, current: Json) -> None:
         current = {"max_per_zone": 1, **current}
         for option in ("rule", "soft", "max_per_zone"):
             if self.options[option] not in (None, current[option]):
                 raise immutable(option, current[option], self.options[option])
-        return []
 
     def delete(self, current: Json) -> list[Step]:
         return [Step("delete", "DELETE", f"{self.project}/placement-groups/{current['id']}")]

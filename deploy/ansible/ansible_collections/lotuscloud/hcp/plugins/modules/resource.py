@@ -13,6 +13,7 @@ from ansible.module_utils.common.validation import (
 
 from ..module_utils.api import OPS_PATH, id_in
 from ..module_utils.errors import HcpError, Json, immutable, invalid
+from ..module_utils.identity import selects
 from ..module_utils.lookup import find_kind, holds_name, name_scope, split_name, string_map, within
 from ..module_utils.named import Candidates
 from ..module_utils.reconciler import METADATA_SPEC, WAIT_SPEC, Reconciler, Step, given
@@ -43,7 +44,10 @@ options:
     type: str
     required: true
   state:
-    description: Whether the resource exists.
+    description:
+      - Whether the resource exists.
+      - C(absent) fails if the resource lacks one of I(labels), or if one of I(fields) differs that is immutable or
+        refers to another resource.
     type: str
     choices: [present, absent]
     default: present
@@ -324,6 +328,11 @@ class Resource(Reconciler):
             return self.candidates(name).resolve(ref, stored)
         vms = self.client.search(self.project + "/vms", ref)
         return next((str(vm["id"]) for vm in vms if holds_name(vm)), "")
+
+    def check_identity(self, current: Json) -> None:
+        for name, wanted in self.fields.items():
+            if not selects(self.client, f"{self.path}/{current['id']}", self.writable[name], current, wanted):
+                raise immutable(name, current.get(name) or "none", wanted)
 
     def delete(self, current: Json) -> list[Step]:
         if current["state"] == "deleting":

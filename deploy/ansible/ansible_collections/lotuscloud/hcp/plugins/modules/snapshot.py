@@ -21,7 +21,9 @@ options:
     type: str
     required: true
   state:
-    description: C(reverted) discards everything that the VM wrote after the snapshot, and always reports a change.
+    description:
+      - C(reverted) discards everything that the VM wrote after the snapshot, and always reports a change.
+      - C(absent) fails if I(memory) differs.
     type: str
     choices: [present, reverted, absent]
     default: present
@@ -95,12 +97,15 @@ class Snapshot(VMPart):
     def update(self, current: Json) -> list[Step]:
         if current["state"] == "failed":
             raise HcpError("CONFLICT", "snapshot_not_ready", "the snapshot has failed", "delete it and take it again")
-        if self.options["memory"] not in (None, current["has_memory"]):
-            raise immutable("memory", current["has_memory"], self.options["memory"])
+        self.check_identity(current)
         if self.options["state"] == "reverted":
             body = {"overwrite_detached_volumes": True} if self.options["overwrite_detached_volumes"] else None
             return [Step("revert", "POST", self.path(current) + "/revert", body, changes={"reverted": True})]
         return []
+
+    def check_identity(self, current: Json) -> None:
+        if self.options["memory"] not in (None, current["has_memory"]):
+            raise immutable("memory", current["has_memory"], self.options["memory"])
 
     def delete(self, current: Json) -> list[Step]:
         return [] if current["state"] == "deleting" else [Step("delete", "DELETE", self.path(current))]

@@ -22,6 +22,8 @@ options:
       - C(present) creates a running VM, and leaves the power state of an existing VM alone.
       - C(running) also starts or resumes the VM, and C(stopped) stops it.
       - C(restarted) reboots a running VM and starts a stopped one, so it always reports a change.
+      - C(absent) deletes the VM. It fails if the VM lacks one of I(labels), I(networks) or I(addresses), or differs in
+        an option that cannot be changed, such as I(zone) or I(image).
     type: str
     choices: [present, running, stopped, restarted, absent]
     default: present

@@ -24,7 +24,9 @@ options:
     type: str
     required: true
   state:
-    description: C(absent) detaches the volume and deletes its data. Unmount it in the guest first.
+    description:
+      - C(absent) detaches the volume and deletes its data. Unmount it in the guest first.
+      - The task then fails if I(size_gib) or I(attached) differs.
     type: str
     choices: [present, absent]
     default: present
@@ -110,6 +112,12 @@ class Volume(VMPart):
         if size is not None and size > current["size_gib"]:
             steps.append(Step("grow", "POST", self.path(current) + "/grow", {"size_gib": size}, {"size_gib": size}))
         return steps + self.detach(current) if attached is False else steps
+
+    def check_identity(self, current: Json) -> None:
+        actual = self.summary(current)
+        for option in ("size_gib", "attached"):
+            if self.options[option] not in (None, actual[option]):
+                raise immutable(option, actual[option], self.options[option])
 
     def delete(self, current: Json) -> list[Step]:
         steps = [] if current["vm_state"] == "deleted" else self.detach(current)
