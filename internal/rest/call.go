@@ -52,6 +52,9 @@ type Call struct {
 	slot   func() // Frees the slot that takeSlot took; nil without one.
 
 	SetupLock *persistence.RecordChange // see lockSetup
+	// SharesRecord is set by a handler that also rewrites a record of a parent or a guard. Requests about other
+	// resources write it too, so dispatch runs the handler again if one of them commits first.
+	SharesRecord bool
 
 	Target  string // LRN of what the call is about, once known
 	Reason  string // the caller's word why, see because

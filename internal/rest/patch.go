@@ -61,7 +61,8 @@ func (c *Call) lostRace(err error) bool {
 	case "cluster_changed":
 		return true
 	case "generation_moved", ErrChanged.Reason:
-		return c.SetupLock != nil || c.IsMergePatch || c.Route.Method == http.MethodPatch && c.HTTP.Get("If-Match") == "*"
+		isShared := c.SharesRecord || c.SetupLock != nil
+		return isShared || c.IsMergePatch || c.Route.Method == http.MethodPatch && c.HTTP.Get("If-Match") == "*"
 	}
 	return false
 }

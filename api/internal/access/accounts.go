@@ -104,6 +104,7 @@ func deleteAccount(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	c.SharesRecord = true // Other members may leave the same groups.
 	left, err := leaveGroups(s, c, sub.Name)
 	if err != nil {
 		return rest.Answer{}, err

@@ -56,6 +56,7 @@ func changeSubjectIn(
 	s *rest.Server, c *rest.Call, kind persistence.RecordKind, name string, alter func(*hcp.Subject) (rest.Change, error),
 ) (rest.Answer, error) {
 	defer s.Access.Forget()
+	c.SharesRecord = true // All keys of an account are in its record.
 	for try := 1; ; try++ {
 		sub, version, err := subject(s, c, kind, name)
 		if err != nil {
@@ -70,7 +71,7 @@ func changeSubjectIn(
 			ch.Subject = "subject/" + sub.ID
 		}
 		a, err := s.Commit(c, ch)
-		lost := err == rest.ErrChanged || version == 0 && hcp.IsCode(err, hcp.CodeConflict)
+		lost := version == 0 && hcp.IsCode(err, hcp.CodeConflict)
 		if !lost || try == 5 {
 			return a, err
 		}

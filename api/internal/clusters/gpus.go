@@ -161,6 +161,7 @@ func writeGPUPool(s *rest.Server, c *rest.Call, pool rest.Row[hcp.GPUPool], devi
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	c.SharesRecord = true
 	ch.Records, ch.Subject, ch.Body = append(ch.Records, rec), view.LRN, view
 	return s.Commit(c, ch)
 }

@@ -146,29 +146,25 @@ func deleteEventConsumer(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	})
 }
 
-// changeEventConsumers commits a change to the caller's consumers. It starts again if another request changed them
-// first, often enough for a whole set to be created or deleted at once.
+// changeEventConsumers commits a change to the caller's consumers, which are all in one record.
 func changeEventConsumers(s *rest.Server, c *rest.Call, alter func(*eventconsumer.Set) (rest.Change, error)) (rest.Answer, error) {
-	for try := 0; ; try++ {
-		set, err := eventconsumer.Read(c.Ctx, s.Store, c.Project)
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		ch, err := alter(&set)
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		rec, err := set.Record()
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		ch.Records = append(ch.Records, rec)
-		a, err := s.Commit(c, ch)
-		if err == nil {
-			s.EventConsumersChanged(c)
-		}
-		if err != rest.ErrChanged || try == eventconsumer.Max {
-			return a, err
-		}
+	set, err := eventconsumer.Read(c.Ctx, s.Store, c.Project)
+	if err != nil {
+		return rest.Answer{}, err
 	}
+	ch, err := alter(&set)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	rec, err := set.Record()
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	c.SharesRecord = true
+	ch.Records = append(ch.Records, rec)
+	a, err := s.Commit(c, ch)
+	if err == nil {
+		s.EventConsumersChanged(c)
+	}
+	return a, err
 }

@@ -153,7 +153,7 @@ func distributeImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	defer s.Images.Wake()
-	for try := 0; ; try++ { // the progress of other copies changes the record, too
+	for { // the progress of other copies changes the record, too
 		r, err := rest.FindFresh(c, s.Catalog.Images, "image", "image")
 		if err != nil {
 			return rest.Answer{}, err
@@ -169,7 +169,7 @@ func distributeImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 			return rest.Answer{}, err
 		}
 		a, err := writeImage(s, c, r, hcp.EventResourceUpdated, http.StatusOK)
-		if errors.Is(err, rest.ErrChanged) && try < 5 {
+		if errors.Is(err, rest.ErrChanged) && c.Ctx.Err() == nil {
 			continue
 		}
 		return a, err

@@ -90,6 +90,7 @@ func createImage(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	c.SharesRecord = len(drops) > 0 // Another version may replace the same image.
 	defer s.Images.Wake()
 	return writeImage(s, c, r, hcp.EventResourceCreated, http.StatusCreated, drops...)
 }
@@ -209,7 +210,7 @@ func putArtefact(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	for try := 0; ; try++ { // an upload takes long: others may have changed the record
+	for { // an upload takes long: others may have changed the record
 		if r, err = s.Catalog.Images.Fresh(c.Ctx, r.ID); err != nil {
 			return rest.Answer{}, err
 		}
@@ -220,7 +221,7 @@ func putArtefact(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		r.Value.Copies = maps.Clone(r.Value.Copies)
 		delete(r.Value.Copies, cl.ID) // the operator's word stands, not what HCP has copied
 		a, err := writeImage(s, c, r, hcp.EventResourceUpdated, http.StatusOK)
-		if errors.Is(err, rest.ErrChanged) && try < 5 {
+		if errors.Is(err, rest.ErrChanged) && c.Ctx.Err() == nil {
 			continue
 		}
 		return a, err

@@ -93,8 +93,8 @@ func getProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	return rest.OK(projectView(r.Value))
 }
 
-// createProject also takes the org's record along unchanged, so that an org that
-// is deleted at the same moment refuses it.
+// createProject does not write the org's record, which parallel creates would race for. The store checks in the
+// commit that the org still exists.
 func createProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	var in v1.CreateProject
 	if err := c.Decode(&in); err != nil {
@@ -108,8 +108,7 @@ func createProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	fresh, err := s.Catalog.Orgs.Fresh(c.Ctx, string(org.ID))
-	if err != nil {
+	if _, err := s.Catalog.Orgs.Fresh(c.Ctx, string(org.ID)); err != nil { // The cache may still have a deleted org.
 		return rest.Answer{}, err
 	}
 	p := hcp.Project{ID: rest.NewID[hcp.ProjectID](s, hcp.KindProject), Org: org.ID, Name: name, CreatedAt: c.Now()}
@@ -117,13 +116,9 @@ func createProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	orgRec, err := rest.Record(persistence.RecordOrg, fresh.ID, fresh.Name, fresh.Parent, fresh.Version, fresh.Value)
-	if err != nil {
-		return rest.Answer{}, err
-	}
 	defer s.Catalog.Projects.Forget()
 	return s.Commit(c, rest.Change{
-		Records: []persistence.RecordChange{orgRec, rec},
+		Records: []persistence.RecordChange{rec},
 		Event:   hcp.EventResourceCreated,
 		Subject: hcp.LRNOf("project", string(p.ID)),
 		Status:  http.StatusCreated,

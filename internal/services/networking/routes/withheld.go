@@ -59,6 +59,7 @@ func applyWithheld(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	c.SharesRecord = true // One record lists all that is withheld.
 	ch.Records = append(ch.Records, granted...)
 	for _, w := range found {
 		page.Items = append(page.Items, withheldView(w))
