@@ -67,7 +67,7 @@ a.yaml:13: spec.volumes.1.size_gib: 0 is below the minimum of 1
 a.yaml:16: apiVersion: expected hcp/v1, got "hcp/v2"
 a.yaml:20: kind: unknown kind "Vm"; did you mean VM?
 a.yaml:21: expected a map with apiVersion, kind, metadata and spec
-a.yaml:27: metadata.labels: unknown field; valid fields are name, server
+a.yaml:27: metadata.labels: unknown field; valid fields are name, origin, server
 a.yaml:30: spec.limits.vcpu: unknown field; did you mean vcpus?
 a.yaml:30: spec.limits.vms: expected a non-negative integer or "unlimited", got "many"
 a.yaml:32: the name is not valid: it contains one of / \ %

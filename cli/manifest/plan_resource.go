@@ -85,6 +85,9 @@ func planResource(w *World, d Document) Change {
 	if w.isComing(thing("Project", "", c.Project)) {
 		c.Judge = nil
 	} else if w.isComing(c.needs...) || slices.ContainsFunc(c.spec.declared(), c.namesComingVolume) {
+		if err := w.missing(c.inventory, c.Change, c.changedReferences()); err != nil {
+			return c.refuse(err)
+		}
 		c.validateFieldsOnly()
 	}
 	return c.Change

@@ -32,7 +32,10 @@ func planVM(w *World, d Document) Change {
 		return c.refuse(err)
 	}
 	if !there {
-		return createVM(w, p, c, want)
+		if c = createVM(w, p, c, want); c.Verb == Create && c.Judge == nil {
+			return w.checkPendingVM(p, c, want)
+		}
+		return c
 	}
 	if now.Activity != "" {
 		c.Busy = now.ID

@@ -34,7 +34,7 @@ func (v *VM) references() []reference {
 // loadOfVM reads the subnets and security groups that are needed to compare a VM with its document.
 func (in *inventory) loadOfVM(ctx context.Context, now hcp.VMView, want *VM) error {
 	if !slices.ContainsFunc(now.NICs, func(n hcp.NICView) bool { return n.Subnet != "" }) {
-		return nil
+		return in.load(ctx, referencesTo(groupKind(), want.SecurityGroups))
 	}
 	subnets := slices.Concat(want.Networks, slices.Collect(maps.Keys(want.Addresses)))
 	for _, n := range now.NICs {

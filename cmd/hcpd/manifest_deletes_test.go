@@ -73,3 +73,17 @@ func TestTheWarningOfAPruneNamesItsResource(t *testing.T) {
 		n.run(true, kept, command, "Warning: Secret old: the secret is destroyed")
 	}
 }
+
+// PF10: a dry run accepted a reference to nothing, if the document also referred to something that the plan creates.
+func TestADryRunFindsAMissingReferenceBesideANewOne(t *testing.T) {
+	n := newVPCTenant(t)
+	network := shopDocument("VPC", "net", "cidr: 10.0.0.0/16") + shopDocument("SecurityGroup", "web", "vpc: net")
+	subnet := shopDocument("Subnet", "front", "vpc: net, cidr: 10.0.1.0/24, zone: local")
+	for _, documents := range []string{
+		shopDocument("Topic", "orders", "") + shopDocument("TopicSubscription", "jobs", "topic: orders, queue: typo"),
+		network + subnet + shopDocument("VM", "a", "image: tiny, flavor: tiny, networks: [front], security_groups: [typo]"),
+		network + shopDocument("VM", "a", "image: tiny, flavor: tiny, networks: [typo], security_groups: [web]"),
+	} {
+		n.run(false, documents, "apply -f - --dry-run", "1 impossible")
+	}
+}
