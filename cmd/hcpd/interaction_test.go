@@ -85,7 +85,9 @@ func scenariosOf(k kind.Kind) (all []scenario) {
 	add("freeze", variant{Kind: k}, checkFreeze)
 	add("delete", variant{Kind: k}, checkDeletes)
 	add("secrets", variant{Kind: k}, checkSecrets)
-	return append(all, scenario{"restore", func(l *lab) { checkRestore(l, k) }})
+	all = append(all, scenario{"restore", func(l *lab) { checkRestore(l, k) }})
+	add("parallel", variant{Kind: k}, checkParallelCreates) // It comes last, because it may leave jobs running.
+	return all
 }
 
 // referencesOf returns a variant for each field that refers to something.
