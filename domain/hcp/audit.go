@@ -47,6 +47,16 @@ type AuditRecord struct {
 	Path   string `json:"path,omitempty"`
 	// Count is how many calls of a flood this one row stands for; 0 is the row's own.
 	Count int64 `json:"count,omitempty"`
+	// DryRun is true if the call asked only for a validation, so it could not have changed anything.
+	DryRun bool `json:"dry_run,omitempty"`
+}
+
+// ActionText returns the action for a table, in which nobody should take a dry run for a real attempt.
+func (r AuditRecord) ActionText() string {
+	if r.DryRun {
+		return r.Action + " (dry run)"
+	}
+	return r.Action
 }
 
 // AuditUnknown is the result of a call that nobody can tell the end of: the process

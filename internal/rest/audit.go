@@ -47,6 +47,7 @@ func (c *Call) AuditRow(result string, status int) hcp.AuditRecord {
 		Reason:    c.Reason,
 		Method:    c.method,
 		Path:      c.Path,
+		DryRun:    c.IsDryRun || c.asksForDryRun,
 	}
 	if r.Actor == "" {
 		r.Actor = "anonymous"

@@ -62,6 +62,8 @@ type Call struct {
 
 	IsDryRun bool // nothing may come of the call
 	ahead    int  // of a dry run about many VMs to make: those before this one
+	// asksForDryRun is known before the caller is, and is only for the audit record.
+	asksForDryRun bool
 
 	isEmergency bool // only a broken glass allows the call
 	Audited     bool // the row of kind call is in a commit already

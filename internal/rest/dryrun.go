@@ -2,6 +2,8 @@ package rest
 
 import (
 	"net/http"
+	"net/url"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 )
@@ -32,6 +34,20 @@ func untried(routeID string) string {
 		return "the outcome of a key rotation depends on the master key, which is outside the database"
 	}
 	return ""
+}
+
+// noteDryRun marks the audit record of a dry run that is refused before its query is read, such as for a missing role.
+// No call that it marks can change anything: readQuery either makes it a dry run or refuses it.
+func (c *Call) noteDryRun() {
+	if !c.Route.Mutates() || c.Route.isForBrowsers {
+		return
+	}
+	raw := c.HTTP.Request().URI().QueryString()
+	if len(raw) == 0 || len(raw) > maxQuery {
+		return
+	}
+	q, err := url.ParseQuery(string(raw))
+	c.asksForDryRun = err == nil && slices.Equal(q["dry_run"], []string{"true"})
 }
 
 // wantDryRun notes that the call is one, or says why it has none.

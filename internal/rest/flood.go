@@ -90,6 +90,7 @@ func (f *floods) over(now time.Time) (rows []hcp.AuditRecord) {
 		}
 		r := w.row
 		r.Count, r.Time = w.folded, w.last
+		r.DryRun = false // The first of them says nothing about the others.
 		r.Reason = strconv.FormatInt(w.folded, 10) + " similar requests since " + w.row.Time.Format(time.RFC3339) + " on"
 		rows = append(rows, r)
 	}

@@ -107,6 +107,7 @@ func (s *Server) run(c *Call) (a Answer, err error) {
 			err = hcp.Errorf(hcp.CodeInternal, "panic", "an unexpected internal error occurred").WithCause(fmt.Errorf("panic: %v", p))
 		}
 	}()
+	c.noteDryRun()
 	if err := s.admit(c); err != nil {
 		return Answer{}, err
 	}

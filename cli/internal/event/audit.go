@@ -16,7 +16,7 @@ var auditListing = command.Listing[hcp.AuditRecord]{
 	Columns: []command.Column[hcp.AuditRecord]{
 		{Head: "TIME", Keep: true, Cell: func(_ *command.App, r hcp.AuditRecord) string { return display.RFC3339(r.Time) }},
 		{Head: "KIND", Cell: func(_ *command.App, r hcp.AuditRecord) string { return string(r.Kind) }},
-		{Head: "ACTION", Cell: func(_ *command.App, r hcp.AuditRecord) string { return r.Action }},
+		{Head: "ACTION", Cell: func(_ *command.App, r hcp.AuditRecord) string { return r.ActionText() }},
 		{Head: "RESULT", State: true, Cell: func(_ *command.App, r hcp.AuditRecord) string { return r.Result }},
 		{Head: "ACTOR", Cell: func(_ *command.App, r hcp.AuditRecord) string { return r.Actor }},
 		{Head: "TARGET", Cell: func(_ *command.App, r hcp.AuditRecord) string { return r.Target }},

@@ -64,7 +64,7 @@ func loadPolicies(ctx context.Context, s *Source, _ Query, _ string) (Page, erro
 func loadAudit(ctx context.Context, s *Source, q Query, token string) (Page, error) {
 	row := func(a hcp.AuditRecord) Row {
 		r := Row{ID: string(a.ID), Name: a.Action, Refs: map[string]string{"job": string(a.Job)},
-			Cells: texts("", a.Actor, a.Action, a.Result, a.Target[strings.LastIndexByte(a.Target, ':')+1:], a.Source, string(a.RequestID))}
+			Cells: texts("", a.Actor, a.ActionText(), a.Result, a.Target[strings.LastIndexByte(a.Target, ':')+1:], a.Source, string(a.RequestID))}
 		r.Cells[0] = since(a.Time)
 		return r
 	}
