@@ -64,6 +64,9 @@ type Deps struct {
 	// they nor an Edge need be set.
 	Providers *auth.Providers
 	Edge      Edge
+	// LocalUsers are the users for whom the program has the Issuer make tokens. They can have roles although no identity
+	// provider knows them. If it is nil, the program may make tokens for any subject.
+	LocalUsers []string
 	// EventConsumers may be nil, in which case consumers are only stored. SubscriberURL is where they connect.
 	EventConsumers EventConsumers
 	SubscriberURL  string

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -124,22 +123,6 @@ func TestABadMemberIsRefusedAtItsField(t *testing.T) {
 	}
 	w.expectStatus(400, "POST", membersPath, w.token, `{"subject":"bob","role":"project-owner","resource":""}`)
 	w.addMember("group:corp:staff", auth.ProjectViewer, "")
-}
-
-func TestAMemberThatNoProviderCanProduceGetsAWarning(t *testing.T) {
-	t.Parallel()
-	w, _ := keycloakWorld(t)
-	w.allowSelfService()
-	w.projectAccount("deploy")
-	for subject, isWarned := range map[string]bool{
-		"bob@example.com": true, "Corp:bob": true, "group:crop:staff": true,
-		"corp:bob": false, "group:corp:night": false, "sa:deploy": false,
-	} {
-		r := w.expectStatus(201, "POST", membersPath, w.token, v1.AddMember{Subject: subject, Role: auth.ProjectOperator})
-		if warning := r.header.Get(v1.WarningHeader); strings.Contains(warning, "begin with corp:") != isWarned {
-			t.Errorf("%s has the warning %q", subject, warning)
-		}
-	}
 }
 
 func TestATenantGrantsAndRevokesNoMoreThanTheyHold(t *testing.T) {

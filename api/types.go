@@ -75,6 +75,7 @@ func (d *Deps) toRest() rest.Deps {
 		AuditReads:        d.AuditReads,
 		EventBusAttention: eventBusAttention,
 		Providers:         d.Providers,
+		LocalUsers:        d.LocalUsers,
 		EventConsumers:    d.EventConsumers,
 		SubscriberURL:     d.SubscriberURL,
 		Kinds:             d.Kinds,

@@ -18,6 +18,12 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
+// The owners of the two projects of --dev.
+const (
+	devSubject   = "dev@local"
+	otherSubject = "other@local"
+)
+
 // devWorld makes what --dev promises: an organisation, the projects demo and
 // other with a token each, flavors, and a zone over a simulated hypervisor; with
 // --libvirt a zone over the local one as well. Made once, found again later.
@@ -30,8 +36,8 @@ func (p *plane) devWorld(ctx context.Context, ready *readyFile) error {
 		name, subject  string
 		project, token *string
 	}{
-		{"demo", "dev@local", &ready.Project, &ready.Token},
-		{"other", "other@local", &ready.OtherProject, &ready.OtherToken},
+		{"demo", devSubject, &ready.Project, &ready.Token},
+		{"other", otherSubject, &ready.OtherProject, &ready.OtherToken},
 	} {
 		*project.project = project.name
 		if *project.token, err = p.devProject(ctx, org, project.name, project.subject); err != nil {

@@ -365,6 +365,7 @@ func (p *plane) startAPI(ctx context.Context) (err error) {
 			ProviderCall: p.cfg.CallTimeout, Fairness: apiFairness(p.cfg.Fairness), CustomEvents: p.cfg.Events.CustomPerHour},
 		EventBusAttention: p.eventBusAttention,
 		AuditReads:        p.cfg.AuditReads,
+		LocalUsers:        []string{adminSubject, devSubject, otherSubject}, // The tokens of --dev also work without it.
 		Providers:         providers, Edge: api.Edge{Proxies: access.Proxies(), Header: access.ProxyHeader, Origins: access.WebOrigins(), PublicURL: p.cfg.PublicURL},
 	})
 	return err

@@ -134,7 +134,7 @@ func TestOnlyPartsEnterASystemProject(t *testing.T) {
 		{"POST", "/buckets/adopt", `{"bucket_name":"old",` + in + `}`},
 		{"POST", "/providers/sim-backup/import-backups", `{"repository":"` + string(hcp.ProjectID(system).Tenant()) + `",` + in + `}`},
 		{"POST", "/policies", `{"name":"ignored","actions":["vm.create"],"deny":"true",` + in + `}`},
-		{"POST", "/role-bindings", `{"subject":"ann","role":"project-owner",` + in + `}`},
+		{"POST", "/role-bindings", `{"subject":"corp:ann","role":"project-owner",` + in + `}`},
 		{"PUT", "/quotas/project/" + system, `{"limits":{"vms":1}}`},
 		{"DELETE", "/projects/" + system, ""},
 	} {

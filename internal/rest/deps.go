@@ -40,6 +40,7 @@ type Deps struct {
 	Keep              Keep
 	AuditReads        bool
 	Providers         *auth.Providers
+	LocalUsers        []string
 	Edge              Edge
 	EventConsumers    EventConsumers
 	SubscriberURL     string

@@ -76,7 +76,7 @@ func (s *site) populateTenancy(r *recording) {
 	s.call("POST /v1/ops/policies", `{"name": "count-stops", "actions": ["vm.stop"], "deny": "true", "mode": "dry_run"}`)
 
 	s.call("PUT /v1/ops/roles/lister", `{"scope": "tenant", "actions": ["vm.list"]}`)
-	s.call("PUT /v1/ops/groups/support", `{"members": ["ann@example.com"]}`)
+	s.call("PUT /v1/ops/groups/support", `{"members": ["corp:ann@example.com"]}`)
 	s.call("POST /v1/ops/role-bindings", `{"subject": "group:support", "role": "lister", "org": "acme", "hours": 48}`)
 	s.call("POST /v1/ops/users", `{"subject": "bob@example.com", "disabled": true, "reason": "left"}`)
 

@@ -95,7 +95,7 @@ resource "lotuscloud_role_binding" "team" {
   role    = %q
 }
 resource "lotuscloud_role_binding" "guest" {
-  subject = "guest"
+  subject = "corp:guest"
   org     = lotuscloud_organization.acme.id
   role    = "project-viewer"
   hours   = 8
@@ -181,7 +181,7 @@ resource "lotuscloud_policy" "all" {
   deny = "false"
 }
 resource "lotuscloud_role_binding" "guest" {
-  subject = "guest"
+  subject = "corp:guest"
   role    = "project-viewer"
   project = "demo"
   hours   = 1
@@ -195,7 +195,7 @@ resource "lotuscloud_role_binding" "guest" {
 
 	// A permanent binding takes the place of the one that expires.
 	api.must(api.DeleteBinding(ctx, ws.state().id("lotuscloud_role_binding.guest")))
-	permanent, err := api.CreateBinding(ctx, v1.CreateBinding{Subject: "guest", Role: "project-viewer", Project: "demo"})
+	permanent, err := api.CreateBinding(ctx, v1.CreateBinding{Subject: "corp:guest", Role: "project-viewer", Project: "demo"})
 	api.must(err)
 	api.setLimit("demo", hcp.ResourceVMs, hcp.NoLimit())
 	api.did(api.UpdatePolicy(ctx, "all", v1.UpdatePolicy{Mode: new(hcp.PolicyMode("off")), Message: new("Changed."), Actions: []hcp.Verb{"vm.stop"}}))
@@ -239,9 +239,9 @@ func TestTerraformTenancyRefusals(t *testing.T) {
 		{"quota", `limits = { vms = 1 }`, "set either org, or project, or project and user"},
 		{"quota", `project = "demo"; limits = { vms = -1 }`, "the limit for vms is negative"},
 		{"quota", `project = "demo"; limits = { cpus = 1 }`, "unknown quota resource"},
-		{"role_binding", `subject = "a"; role = "project-owner"`, "requires exactly one of project and org"},
-		{"role_binding", `subject = "a"; role = "project-onwer"; project = "demo"`, "there is no such role"},
-		{"role_binding", `subject = "a"; role = "project-owner"; project = "demo"; hours = 0`, "hours must be at least 1"},
+		{"role_binding", `subject = "corp:a"; role = "project-owner"`, "requires exactly one of project and org"},
+		{"role_binding", `subject = "corp:a"; role = "project-onwer"; project = "demo"`, "there is no such role"},
+		{"role_binding", `subject = "corp:a"; role = "project-owner"; project = "demo"; hours = 0`, "hours must be at least 1"},
 		{"policy", `name = "both"; deny = "true"; org = "o"; project = "p"`, "set org or project, not both"},
 		{"policy", `name = "typo"; deny = "vm.nmae == 1"`, "Cannot plan policy typo"},
 	} {
@@ -255,7 +255,7 @@ func TestTerraformTenancyRefusals(t *testing.T) {
 	ws.write(`
 resource "terraform_data" "scope" { input = "" }
 resource "lotuscloud_role_binding" "wide" {
-  subject = "guest"
+  subject = "corp:guest"
   role    = "security-auditor"
   project = terraform_data.scope.output
 }
@@ -265,7 +265,7 @@ resource "lotuscloud_policy" "wide" {
   org  = terraform_data.scope.output
 }`)
 	ws.fails("apply -auto-approve", "terraform_data.scope: Creation complete", "project must not be empty", "org must not be empty")
-	if bindings, err := api.ListBindings(t.Context(), "guest"); err != nil || len(bindings.Items) > 0 {
+	if bindings, err := api.ListBindings(t.Context(), "corp:guest"); err != nil || len(bindings.Items) > 0 {
 		t.Errorf("got %v, %v; want no binding", bindings, err)
 	}
 	if _, err := api.GetPolicy(t.Context(), "wide"); !hcp.IsCode(err, hcp.CodeNotFound) {

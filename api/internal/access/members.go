@@ -116,25 +116,7 @@ func addMember(s *rest.Server, c *rest.Call, members []binding) (rest.Change, er
 	}
 	change, err := storeMember(s, c, members, binding{RoleBinding: b})
 	change.Event, change.Status = hcp.EventResourceCreated, http.StatusCreated
-	change.Warnings = subjectWarnings(subject, s.Providers.List())
 	return change, err
-}
-
-// subjectWarnings points out a subject that no identity provider can produce, such as an email address without a prefix.
-func subjectWarnings(subject string, providers []auth.Provider) []string {
-	name, isGroup := strings.CutPrefix(subject, hcp.GroupPrefix)
-	if len(providers) == 0 || strings.HasPrefix(subject, hcp.ServiceAccountPrefix) || isGroup && !strings.Contains(name, ":") {
-		return nil
-	}
-	var prefixes []string
-	for _, p := range providers {
-		if strings.HasPrefix(name, p.Name+":") {
-			return nil
-		}
-		prefixes = append(prefixes, p.Name+":")
-	}
-	return []string{"nobody who signs in through an identity provider gets this role, because the names of their users and groups " +
-		"begin with " + strings.Join(prefixes, " or ") + " and this one does not; hcpctl whoami shows a user's subject"}
 }
 
 func updateMember(s *rest.Server, c *rest.Call, members []binding) (rest.Change, error) {
@@ -225,7 +207,7 @@ func memberSubject(s *rest.Server, c *rest.Call, members []binding, subject stri
 		return "", rest.BadField("/subject", "operator_group",
 			"only an operator can add a group that is defined in HCP; name an identity provider's group as group:PROVIDER:NAME")
 	}
-	return subject, nil
+	return subject, checkIssuable(s, c, subject, "/subject")
 }
 
 func projectRole(s *rest.Server, c *rest.Call, name string) (auth.Role, error) {

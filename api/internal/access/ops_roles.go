@@ -142,6 +142,9 @@ func createBinding(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err := hcp.CheckSubject(in.Subject); err != nil {
 		return rest.Answer{}, err
 	}
+	if err := checkIssuable(s, c, in.Subject, "/subject"); err != nil {
+		return rest.Answer{}, err
+	}
 	role, known, err := s.Access.Role(c.Ctx, in.Role)
 	if err != nil {
 		return rest.Answer{}, err
@@ -262,6 +265,9 @@ func putGroup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	case err == nil:
 		g.ID, event = old.ID, hcp.EventResourceUpdated
 	case !hcp.IsCode(err, hcp.CodeNotFound):
+		return rest.Answer{}, err
+	}
+	if err := checkNewMembers(s, c, old, g.Members); err != nil {
 		return rest.Answer{}, err
 	}
 	rec, err := rest.Record(persistence.RecordGroup, g.ID, name, "", old.Version, g)

@@ -9,7 +9,7 @@ import (
 )
 
 func (b binding) isOwner() bool {
-	return b.Role == auth.ProjectOwner && b.Resource == "" && !b.isWithheld
+	return b.Role == auth.ProjectOwner && b.Resource == "" && !b.isWithheld && !b.isUnreachable
 }
 
 // isLastingOwner excludes owners who cannot be relied on to manage the project: roles expire, and keys get lost.
@@ -23,7 +23,8 @@ func checkOwnerRemains(members []binding, isRemoved func(binding) bool) error {
 	for _, counts := range []func(binding) bool{binding.isLastingOwner, binding.isOwner} {
 		if slices.ContainsFunc(members, counts) && !slices.ContainsFunc(remaining, counts) {
 			return hcp.Errorf(hcp.CodeConflict, "last_owner", "the project's last owner cannot be removed or demoted").
-				WithHint("first grant " + auth.ProjectOwner + " to another user or group, for the whole project and without an expiry")
+				WithHint("first grant " + auth.ProjectOwner + " to another user or group that can sign in, " +
+					"for the whole project and without an expiry")
 		}
 	}
 	return nil

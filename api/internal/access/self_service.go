@@ -83,6 +83,9 @@ func tryChange(s *rest.Server, c *rest.Call, plan changePlanner) (rest.Answer, e
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	if err := markUnreachableOwners(s, c, members); err != nil {
+		return rest.Answer{}, err
+	}
 	change, err := plan(s, c, members)
 	if err != nil {
 		return rest.Answer{}, err
@@ -115,6 +118,8 @@ type binding struct {
 	hcp.RoleBinding
 	record     persistence.Record
 	isWithheld bool
+	// isUnreachable is true for an owner whose role nobody can use, because nobody can sign in as its subject.
+	isUnreachable bool
 }
 
 // membersOf returns the unexpired bindings on the call's project and on its organization, ordered by subject.

@@ -52,11 +52,13 @@ func bindingCreate(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create SUBJECT ROLE", Short: "Grant a project, organization or operator role to a subject",
 		Args: a.WantArgs(2, 2, "subject and the role"),
-		Example: command.Examples(command.Example("Grant a role in one project", "role-binding create alice project-operator --in-project demo"),
-			command.Example("Grant a role in every project of an organization", "role-binding create alice project-viewer --in-org acme"),
+		Example: command.Examples(
+			command.Example("Grant a role in one project", "role-binding create corp:alice project-operator --in-project demo"),
+			command.Example("Grant a role in every project of an organization",
+				"role-binding create corp:alice project-viewer --in-org acme"),
 			command.Example("Grant a role to an identity provider group for one day",
 				"role-binding create group:corp:staff project-viewer --in-project demo --hours 24"),
-			command.Example("Grant an operator role", "role-binding create bob cloud-operator")),
+			command.Example("Grant an operator role", "role-binding create corp:bob cloud-operator")),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if len(args) != 1 {
 				return nil, cobra.ShellCompDirectiveNoFileComp
