@@ -14,14 +14,15 @@ type RestoreBackup struct {
 	Networks           []string          `json:"networks,omitempty" maxItems:"8" nullable:"false" doc:"Subnets or networks, one per NIC. Defaults to the source's networks, with an automatic address wherever the source had a static one"`
 	Addresses          map[string]string `json:"addresses,omitempty" doc:"Static IP addresses by network. The value auto takes the next free address of the network's allocation range"`
 	SecurityGroups     *[]string         `json:"security_groups,omitempty" maxItems:"16" nullable:"false" doc:"Names, IDs or LRNs of security groups. Defaults to those of the source"`
-	Labels             map[string]string `json:"labels,omitempty" doc:"Up to 64 labels. The source's labels are not restored"`
-	Description        string            `json:"description,omitempty" maxLength:"1024"`
+	Labels             map[string]string `json:"labels,omitempty" doc:"Up to 64 labels. Defaults to those of the source"`
+	Description        string            `json:"description,omitempty" maxLength:"1024" doc:"Defaults to that of the source"`
 	DeletionProtection bool              `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
 	ExpiresAt          string            `json:"expires_at,omitempty" doc:"When the VM expires (RFC 3339). If empty, it never expires"`
 	Power              hcp.Power         `json:"power,omitempty" enum:"running,stopped" doc:"Desired power state of the VM. Defaults to running"`
 	ConvertGuest       bool              `json:"convert_guest,omitempty" doc:"Install virtio drivers in the boot disk with virt-v2v, for a guest that comes to KVM from another hypervisor"`
 
 	NoNetworks bool     `json:"no_networks,omitempty" doc:"Restore neither the source's networks nor its security groups"`
+	NoLabels   bool     `json:"no_labels,omitempty" doc:"Do not restore the source's labels, so that no selector matches the new VM"`
 	OmitDisks  []string `json:"omit_disks,omitempty" nullable:"false" doc:"Disks of the backup to leave out, other than boot"`
 	// StorageClasses maps the names of disks to classes.
 	StorageClasses map[string]string `json:"storage_classes,omitempty" doc:"Other classes by disk name; - means the default storage"`

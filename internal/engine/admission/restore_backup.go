@@ -54,6 +54,9 @@ func (s *Service) resolveRestore(ctx context.Context, a *Attempt, backup string,
 	} else if in.NoNetworks {
 		from.Networks, from.NICs, from.SecurityGroups = nil, nil, nil
 	}
+	if in, err = withMetadataOf(from, in); err != nil {
+		return nil, err
+	}
 	for capability, isNeeded := range map[hcp.Capability]bool{hcp.CapUEFI: from.Image.Firmware == hcp.FirmwareUEFI,
 		hcp.CapSecureBoot: from.SecureBoot, hcp.CapTPM: from.TPM, hcp.CapDisks: len(b.Disks) > 1,
 		hcp.CapEncryptedVolumes: len(b.Keys()) > 0} {
@@ -77,6 +80,20 @@ func (s *Service) resolveRestore(ctx context.Context, a *Attempt, backup string,
 	}
 	p.restore.Backup, p.vm.FromBackup = b, b.ID
 	return p, nil
+}
+
+// withMetadataOf defaults to the labels and the description of the source. Without its labels, the schedules and load
+// balancers that selected the source would miss the VM that replaces it.
+func withMetadataOf(source hcp.VM, in v1.RestoreBackup) (v1.RestoreBackup, error) {
+	if in.NoLabels && len(in.Labels) > 0 {
+		return in, hcp.AsError(hcp.InvalidField("/no_labels", "not_allowed", "labels and no_labels cannot be combined")).
+			WithHint("leave out no_labels, because the labels that you give replace those of the source")
+	}
+	if in.Labels == nil && !in.NoLabels {
+		in.Labels = source.Labels
+	}
+	in.Description = cmp.Or(in.Description, source.Description)
+	return in, nil
 }
 
 // explainMissingDefault rewords the error about a network or security group that the request has not named.

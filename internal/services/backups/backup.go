@@ -217,6 +217,7 @@ func describeVM(ctx context.Context, store persistence.Store, b *catalog.StoredB
 	}
 	b.VM = &hcp.VM{ID: vm.ID, Zone: vm.Zone, Image: vm.Image, Flavor: vm.Flavor, SSHKeys: vm.SSHKeys, Networks: vm.Networks, NICs: vm.NICs,
 		SecurityGroups: vm.SecurityGroups, NoPortSecurity: vm.NoPortSecurity, SecureBoot: vm.SecureBoot, TPM: vm.TPM, AutoRestart: vm.AutoRestart}
+	b.VM.Labels, b.VM.Description = vm.Labels, vm.Description
 	return vm.CheckVolumesKnown()
 }
 

@@ -17,8 +17,9 @@ func restoreBackupCommand(k command.Kind) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore BACKUP NAME", Short: "Create a VM from a backup", Args: a.WantArgs(2, 2, "backup and a name for the VM"),
 		Long: "Create a VM with the disks of a backup, and wait until it is running. It gets its own host name, MAC addresses\n" +
-			"and IP addresses. Its volumes keep their storage classes and serial numbers. To restore a single disk as a volume,\n" +
-			"use hcpctl volume create --from-backup. To overwrite the disks of the source, use hcpctl vm restore-in-place.",
+			"and IP addresses. It keeps the labels and the description of the source, unless you give others. Its volumes keep\n" +
+			"their storage classes and serial numbers. To restore a single disk as a volume, use hcpctl volume create\n" +
+			"--from-backup. To overwrite the disks of the source, use hcpctl vm restore-in-place.",
 		Example: command.Examples(
 			command.Example("Restore a VM and start it", "backup restore nightly web-2"),
 			command.Example("Restore it with other sizes and leave it stopped", "backup restore nightly web-2 --flavor small --stopped")),
@@ -31,6 +32,7 @@ func restoreBackupCommand(k command.Kind) *cobra.Command {
 	classes := flags.StringArray("storage-class", nil, "storage class of a disk, as DISK=CLASS; - is the default storage (repeatable)")
 	omitted := flags.StringArray("omit-disk", nil, "disk of the backup to leave out (repeatable)")
 	noNetworks := flags.Bool("no-networks", false, "restore neither the source's networks nor its security groups")
+	noLabels := flags.Bool("no-labels", false, "do not restore the source's labels, so that no selector matches the VM")
 	a.CompleteFlag(cmd, "zone", a.ZoneNames)
 	a.CompleteFlag(cmd, "flavor", a.FlavorNames)
 	settings, w := a.CopyFlags(cmd, "VM"), a.AddWaitFlags(cmd)
@@ -41,7 +43,7 @@ func restoreBackupCommand(k command.Kind) *cobra.Command {
 		}
 		in := v1.RestoreBackup{Name: s.Name, Zone: *zone, Flavor: *flavor, Networks: s.Networks, Addresses: s.Addresses, SecurityGroups: s.SecurityGroups,
 			Labels: s.Labels, Description: s.Description, DeletionProtection: s.DeletionProtection, ExpiresAt: s.ExpiresAt, Power: s.Power, ConvertGuest: *convert}
-		in.OmitDisks, in.NoNetworks = *omitted, *noNetworks
+		in.OmitDisks, in.NoNetworks, in.NoLabels = *omitted, *noNetworks, *noLabels
 		if in.StorageClasses, err = command.ParseDiskClasses(*classes); err != nil {
 			return err
 		}
