@@ -23,7 +23,11 @@ func TestConsole(t *testing.T) {
 	t.Run("direct", func(t *testing.T) {
 		ovn := startOVN(t)
 		issuer, providers := PlanProvider(t)
-		w := harness.Start(t, harness.Options{Env: map[string]string{"HCP_IDENTITY_PROVIDERS": providers, "HCP_LOG__LEVEL": "info"}})
+		w := harness.Start(t, harness.Options{Env: map[string]string{
+			"HCP_IDENTITY_PROVIDERS": providers,
+			"HCP_LOG__LEVEL":         "info",
+			"HCP_IMAGES__NETWORKS":   "127.0.0.1/32", // A spec imports an image from its own server.
+		}})
 		Run(t, "direct", Installation{
 			URL:      w.Ready.URL,
 			Token:    w.Ready.Token,

@@ -1,19 +1,10 @@
 // Confirmations that something has overtaken, and resources that are less healthy than their state says.
-import type { Page } from "@playwright/test";
 import { api, expect, hcpctl, project, signInByLink, test } from "./support";
-import { choose, copiedCommand, submitButton, visit } from "./support/console";
+import { amend, choose, copiedCommand, submitButton, visit } from "./support/console";
 
 const base = `/v1/projects/${project}`;
 const vm = (name: string) => api<{ id: string; lifecycle: string }>("GET", `${base}/vms/${name}`);
 const setBin = (hours: number) => hcpctl(`project update ${project} --bin-hours ${hours}`, { ops: true });
-
-/** Adds fields to the responses for one path of the project. */
-async function amend(page: Page, path: string, fields: object): Promise<void> {
-  await page.route(`**/v1/projects/*${path}`, async (route) => {
-    const response = await route.fetch();
-    await route.fulfill({ response, json: { ...((await response.json()) as object), ...fields } });
-  });
-}
 
 test.beforeEach(async ({ page }) => {
   await signInByLink(page);

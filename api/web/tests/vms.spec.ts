@@ -56,7 +56,7 @@ test("a volume is created, attached, grown, detached and deleted", async ({ page
   expect(await vm()).toMatchObject({ volumes: [{ name: "data", size_gib: 4, state: "attached" }] });
   await choose(page, "data", "Detach");
   await submit(page);
-  await choose(page, "data", "Delete");
+  await (await choose(page, "data", "Delete")).getByLabel("Type data to confirm").fill("data");
   await submit(page);
   await expect(page.getByText("There are no volumes.")).toBeVisible();
 });

@@ -6,14 +6,14 @@ import { sentence } from "@/ui/format";
 import { ErrorNotice, Notice, SignInAgain } from "@/ui/notice";
 import { copy } from "@/ui/text";
 import { shellLine } from "./command";
-import { isSame, mistakeIn, toBody, toDrafts, toPatch, type Drafts } from "./draft";
+import { isSame, mistakeIn, textOf, toBody, toDrafts, toPatch, type Drafts } from "./draft";
 import { FormField } from "./field";
 import type { Field, Operation } from "./operation";
 import { Submission, type Outcome } from "./submission";
 
 interface Props {
   operation: Operation;
-  onDone: (reply: Reply<unknown>) => void;
+  onDone: (reply: Reply<unknown>, values: Values) => void;
   onCancel: () => void;
 }
 
@@ -26,7 +26,7 @@ function fieldErrors(error: unknown): Map<string, string> {
 
 export function OperationForm({ operation, onDone, onCancel }: Props): ReactNode {
   const { scope } = useWorkspace();
-  const { fields = [], isUpdate, isDanger } = operation;
+  const { fields = [], isUpdate, isDanger, confirmName } = operation;
   const form = useRef<HTMLFormElement>(null);
   const isSending = useRef(false);
   const [initial] = useState(() => toDrafts(fields, operation.initial));
@@ -36,6 +36,7 @@ export function OperationForm({ operation, onDone, onCancel }: Props): ReactNode
   const [isBusy, setBusy] = useState(false);
   const [refusals, setRefusals] = useState(0);
   const [left, setLeft] = useState<string[]>([]);
+  const [typedName, setTypedName] = useState("");
   // The drafts that the dry run is for. It waits for typing to end, because the audit log records it.
   const [settled, settle] = useState(initial);
 
@@ -56,8 +57,9 @@ export function OperationForm({ operation, onDone, onCancel }: Props): ReactNode
 
   const isCurrent = isSame(outcome?.values, values);
   // Nobody should confirm a destructive change before they can see what it affects.
-  const isBlocked =
-    isBusy || isUnchanged(drafts) || (isDanger === true && operation.preview !== undefined && !isCurrent);
+  const isUnseen = isDanger === true && operation.preview !== undefined && !isCurrent;
+  const isUnconfirmed = confirmName !== undefined && typedName.trim().normalize() !== confirmName;
+  const isBlocked = isBusy || isUnchanged(drafts) || isUnseen || isUnconfirmed;
   const errors = fieldErrors(outcome?.error);
   const isExplained =
     errors.size > 0 && [...errors.keys()].every((name) => fields.some((field) => field.name === name));
@@ -68,7 +70,7 @@ export function OperationForm({ operation, onDone, onCancel }: Props): ReactNode
     setBusy(true);
     const reply = isComplete(drafts) ? await submission.submit(values, outcome?.reply?.warning) : undefined;
     if (reply) {
-      onDone(reply);
+      onDone(reply, values);
       return;
     }
     isSending.current = false;
@@ -123,6 +125,13 @@ export function OperationForm({ operation, onDone, onCancel }: Props): ReactNode
           </details>
         )}
         {!isDanger && isCurrent && preview}
+        {confirmName !== undefined && (
+          <FormField
+            field={{ name: "confirmation", type: "string", required: true, label: `Type ${confirmName} to confirm` }}
+            draft={typedName}
+            onChange={(text) => setTypedName(textOf(text))}
+          />
+        )}
       </div>
       <div className="flex max-h-[60dvh] flex-col gap-3 overflow-y-auto border-t border-line px-5 py-3">
         {outcome && !isExplained && <Verdict outcome={outcome} />}

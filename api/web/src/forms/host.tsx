@@ -3,7 +3,7 @@ import { Dialog, Heading, Modal, ModalOverlay } from "react-aria-components";
 import { useLocation } from "wouter";
 import type { Reply } from "@/api/client";
 import { queryClient } from "@/api/queries";
-import type { Job } from "@/api/types";
+import type { Values } from "@/api/types";
 import { OpenOperation } from "./buttons";
 import { OperationForm } from "./form";
 import type { Operation } from "./operation";
@@ -22,15 +22,20 @@ export function OperationHost({ children }: { children: ReactNode }): ReactNode 
     return (): void => removeEventListener("popstate", close);
   }, []);
 
-  function finish(operation: Operation, { body, warning }: Reply<unknown>): void {
+  function finish(operation: Operation, { body, warning }: Reply<unknown>, values: Values): void {
     const { title } = operation;
     setOpen((current) => (current === operation ? undefined : current));
-    setReports((all) => [...all, { id: (all.at(-1)?.id ?? 0) + 1, title, warning, job: (body as { job?: Job }).job }]);
-    const content = operation.reveal?.(body);
+    setReports((all) => [...all, { id: (all.at(-1)?.id ?? 0) + 1, operation, warning, body }]);
+    const content = operation.reveal?.(body, values);
     if (content) setRevealed({ title, content });
     const next = operation.next?.(body);
     if (next) navigate(next);
     for (const key of ["live", "name", "whoami"]) void queryClient.invalidateQueries({ queryKey: [key] });
+  }
+
+  function openInstead(operation: Operation): void {
+    setRevealed(undefined);
+    setOpen(operation);
   }
 
   return (
@@ -38,13 +43,17 @@ export function OperationHost({ children }: { children: ReactNode }): ReactNode 
       {children}
       {open && (
         <Panel title={open.title} isSheet={(open.fields?.length ?? 0) > 3} onClose={() => setOpen(undefined)}>
-          <OperationForm operation={open} onDone={(reply) => finish(open, reply)} onCancel={() => setOpen(undefined)} />
+          <OperationForm
+            operation={open}
+            onDone={(reply, values) => finish(open, reply, values)}
+            onCancel={() => setOpen(undefined)}
+          />
         </Panel>
       )}
       {revealed && (
         <Panel title={revealed.title}>
           <div className="flex flex-col gap-3 overflow-y-auto px-5 py-4">
-            {revealed.content}
+            <OpenOperation value={openInstead}>{revealed.content}</OpenOperation>
             <button className="button primary self-end" onClick={() => setRevealed(undefined)}>
               Done
             </button>

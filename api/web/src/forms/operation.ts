@@ -23,6 +23,13 @@ export interface Field extends Omit<KindField, "doc" | "fields" | "enum"> {
   flag?: string | ((value: unknown) => string[]);
 }
 
+/** What has come of a change that has no job. "started" means that its end is reported elsewhere. */
+export interface Result {
+  state: "succeeded" | "degraded" | "failed" | "running" | "started" | "unknown";
+  /** What went wrong. Those that are undefined are left out. */
+  notes?: (string | undefined)[];
+}
+
 /**
  * One change that a person can make. It is plain data, from which the console derives the button, the form, the dry
  * run, the request and the hcpctl command.
@@ -36,11 +43,13 @@ export interface Operation {
   /** The resource's state does not allow it. */
   isDisabled?: boolean;
   isDanger?: boolean;
+  /** It destroys data for good, so the person must type this name. */
+  confirmName?: string;
   /** What it does, and what it affects. */
   about?: ReactNode;
   fields?: Field[];
   initial?: Values;
-  /** The values are a merge patch of the initial ones. */
+  /** The values are a merge patch of the initial ones. The call must use patchCall or checkUnchanged. */
   isUpdate?: boolean;
   /** Its route has no dry run. */
   skipsDryRun?: boolean;
@@ -52,7 +61,11 @@ export interface Operation {
   /** Returns what the preview depends on. If that has changed by the time of the submit, the person must confirm again. */
   effects?(response: unknown): unknown;
   /** Shows a response that cannot be read again, such as a secret. */
-  reveal?(response: unknown): ReactNode;
+  reveal?(response: unknown, values: Values): ReactNode;
+  /** Reads the result from a response without a job. Without it, such a response means that the change is complete. */
+  result?(response: unknown): Result;
+  /** Returns the path that has a newer response for result, while that is "running". */
+  follow?(response: unknown): string;
   /** The page to open afterwards. */
   next?(response: unknown): string | undefined;
 }

@@ -1,5 +1,7 @@
+import { useQuery } from "@tanstack/react-query";
 import { useEffect, type Dispatch, type ReactNode, type SetStateAction } from "react";
 import { Link } from "wouter";
+import { send } from "@/api/client";
 import { useApi } from "@/api/queries";
 import type { Job } from "@/api/types";
 import { useWorkspace } from "@/session/workspace";
@@ -7,26 +9,44 @@ import { sentence } from "@/ui/format";
 import { Icon } from "@/ui/icon";
 import { FaultText } from "@/ui/notice";
 import { Progress } from "@/ui/status";
+import type { Operation, Result } from "./operation";
 
 /** An accepted change. */
 export interface Report {
   id: number;
-  title: string;
+  operation: Operation;
   warning: string;
-  job?: Job;
+  body: unknown;
 }
 
-/** Follows a change until its job ends. Only a success without a warning disappears by itself. */
+/** Returns the result of a change without a job, and reads its resource again until the work has ended. */
+function useResult({ id, operation, body }: Report): Result {
+  const { scope } = useWorkspace();
+  const resultOf = (response: unknown): Result => operation.result?.(response) ?? { state: "succeeded" };
+  const path = operation.follow?.(body) ?? "";
+  const latest = useQuery({
+    // It shares no cache with the pages, whose copy may be older than the change.
+    queryKey: ["result", id, path],
+    queryFn: async ({ signal }) => (await send(scope, { path }, signal)).body,
+    enabled: ({ state }) => path !== "" && resultOf(state.data ?? body).state === "running",
+    refetchInterval: 2_000,
+    gcTime: 0,
+  });
+  return latest.isError ? { state: "unknown", notes: [latest.error.message] } : resultOf(latest.data ?? body);
+}
+
+/** Follows a change until its work ends. Only a success without a warning disappears by itself. */
 export function Toast({ report, dismiss }: { report: Report; dismiss: Dispatch<SetStateAction<Report[]>> }): ReactNode {
   const { api, home } = useWorkspace();
-  const latest = useApi<Job>(`${api}/jobs/${report.job?.id ?? ""}`, {
-    enabled: report.job !== undefined,
-    every: 2_000,
-  });
-  const job = latest.data ?? report.job;
-  const state = job?.state ?? "succeeded";
-  const warnings = [...new Set([report.warning, ...(job?.warnings ?? [])])].filter(Boolean);
-  const isOver = state === "succeeded" && warnings.length === 0;
+  const { title } = report.operation;
+  const accepted = (report.body as { job?: Job }).job;
+  const latest = useApi<Job>(`${api}/jobs/${accepted?.id ?? ""}`, { enabled: accepted !== undefined, every: 2_000 });
+  const job = latest.data ?? accepted;
+  const result = useResult(report);
+  const state = job?.state ?? result.state;
+  const notes = [report.warning, ...(job?.warnings ?? []), ...(result.notes ?? [])];
+  const warnings = [...new Set(notes.map((note) => note ?? ""))].filter(Boolean);
+  const isOver = (state === "succeeded" || state === "started") && warnings.length === 0;
   useEffect(() => {
     if (!isOver) return;
     const timer = setTimeout(() => dismiss((all) => all.filter((other) => other !== report)), 4_000);
@@ -38,10 +58,10 @@ export function Toast({ report, dismiss }: { report: Report; dismiss: Dispatch<S
         <div className="flex items-start justify-between gap-3">
           {job ? (
             <Link href={`${home}/jobs/${job.id}`} className="link">
-              {report.title}
+              {title}
             </Link>
           ) : (
-            <span className="font-medium">{report.title}</span>
+            <span className="font-medium">{title}</span>
           )}
           <Progress state={latest.isError && !job?.finished_at ? "unknown" : state} />
         </div>

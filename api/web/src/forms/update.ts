@@ -13,10 +13,19 @@ function conflicts(patch: Values, opened: Values, latest: Values): string[] {
   });
 }
 
-/** Reads a resource again, and returns its ETag. It fails if the patch would overwrite someone else's change. */
-export async function checkUnchanged(scope: Scope, path: string, opened: object, patch: Values): Promise<string> {
-  const latest = await send<Values>(scope, { path });
-  const changed = conflicts(patch, opened as Values, latest.body).map(words);
+/**
+ * Reads a resource again, and returns its ETag. It fails if the patch would overwrite someone else's change. valuesOf
+ * is for a form whose fields are not those of the resource.
+ */
+export async function checkUnchanged<T extends object>(
+  scope: Scope,
+  path: string,
+  opened: T,
+  patch: Values,
+  valuesOf = (resource: T): Values => resource as Values,
+): Promise<string> {
+  const latest = await send<T>(scope, { path });
+  const changed = conflicts(patch, valuesOf(opened), valuesOf(latest.body)).map(words);
   if (changed.length > 0) {
     throw new Error(
       `Someone changed the ${changed.join(" and ")} after you opened this form. Open it again to see the change.`,

@@ -5,13 +5,12 @@ import { flagName, flags, named } from "@/forms/command";
 import { descriptionField, labelsField, nameField, type Field, type Operation } from "@/forms/operation";
 import { patchCall } from "@/forms/update";
 import { pageOf, type Workspace } from "@/session/workspace";
-import { heading, sentence } from "@/ui/format";
-import { Notice } from "@/ui/notice";
-import { Properties } from "@/ui/page";
+import { heading, sentence, words } from "@/ui/format";
 import { backupOperations, LastCopy } from "@/vms/backups";
+import { dangerousVerbs, isArchive, lossOfDelete } from "./losses";
 import { Dependents } from "./related";
 import reservedFlags from "./reserved-flags.json";
-import { propertiesOf } from "./value";
+import { LostSecret, ReplaceableSecret, revealSecrets } from "./secrets";
 
 /** Returns the name of a verb in roles. */
 export function actionOf(workspace: Workspace, kind: Kind, verb: string): string {
@@ -34,32 +33,23 @@ function resourceIn(response: Accepted | Values): Values {
   return ("job" in response && "resource" in response ? response.resource : response) as Values;
 }
 
-export function SecretNotice({ children }: { children: ReactNode }): ReactNode {
-  return (
-    <>
-      <Notice tone="warn">Copy the secret now. It cannot be shown again.</Notice>
-      {children}
-    </>
-  );
-}
-
-export function LostSecret(): ReactNode {
-  return (
-    <Notice tone="warn">
-      The response that had the secret was lost. Delete what you have just created, and create it again.
-    </Notice>
-  );
-}
-
-function revealSecrets(kind: Kind, response: Values): ReactNode {
-  const resource = resourceIn(response);
-  if (!kind.fields.some((field) => field.once && resource[field.name])) return undefined;
-  const shown = kind.fields.filter((field) => field.once ?? field.read_only);
-  return (
-    <SecretNotice>
-      <Properties items={propertiesOf(shown, resource)} />
-    </SecretNotice>
-  );
+/** Shows the secret that a create has generated. The response to a repeated request lacks it. */
+function revealCreated(workspace: Workspace, kind: Kind, resource: Resource, given: Values): ReactNode {
+  const generated = kind.fields.find((field) => field.once && !(field.name in given));
+  const shown = revealSecrets(kind, resource);
+  if (shown !== undefined || !generated) return shown;
+  if (generated.read_only === true || generated.immutable === true) return <LostSecret />;
+  const fields = withFlags(kind, [{ ...generated, required: true, doc: undefined }]);
+  const label = `Set a new ${words(generated.name)}`;
+  const replace: Operation = {
+    label,
+    title: `${label} for ${kind.noun} ${resource.name}`,
+    isAllowed: workspace.can(actionOf(workspace, kind, "update"), resource.id),
+    fields,
+    call: (patch) => patchCall(workspace.scope, `${workspace.api}/${kind.plural}/${resource.id}`, resource, patch),
+    command: (patch) => [kind.name, "update", resource.id, ...flags(fields, patch)],
+  };
+  return <ReplaceableSecret name={generated.name} replace={replace} />;
 }
 
 export function createOperation(workspace: Workspace, kind: Kind, initial?: Values): Operation {
@@ -68,7 +58,6 @@ export function createOperation(workspace: Workspace, kind: Kind, initial?: Valu
     kind.fields.filter((field) => !field.read_only),
   );
   const fields = [nameField, ...own, { ...descriptionField, advanced: true }, { ...labelsField, advanced: true }];
-  const isSecretDue = kind.fields.some((field) => field.once && field.read_only);
   return {
     label: `Create ${kind.noun}`,
     title: `Create ${kind.noun}`,
@@ -77,7 +66,7 @@ export function createOperation(workspace: Workspace, kind: Kind, initial?: Valu
     initial,
     call: (body) => ({ method: "POST", path: `${workspace.api}/${kind.plural}`, body }),
     command: (values) => [kind.name, "create", ...named(fields, values)],
-    reveal: (response: Values) => revealSecrets(kind, response) ?? (isSecretDue && <LostSecret />),
+    reveal: (response: Values, values) => revealCreated(workspace, kind, resourceIn(response) as Resource, values),
     next: (response: Values) => (initial ? undefined : pageOf(workspace, kind.name, resourceIn(response).id as string)),
   };
 }
@@ -117,15 +106,19 @@ function update({ workspace, kind, resource, path }: Target): Draft {
     isUpdate: true,
     call: (patch) => patchCall(workspace.scope, path, resource, patch),
     command: (patch) => [kind.name, "update", resource.id, ...flags(fields, patch)],
-    reveal: (response: Values) => revealSecrets(kind, response),
+    reveal: (response: Values) => revealSecrets(kind, resourceIn(response)),
   };
 }
 
 function remove({ workspace, kind, resource, verb, path }: Target): Draft {
+  const loss = lossOfDelete(kind, resource);
+  // The person confirms the loss of the backups, which is all that force adds to the delete of an archive.
+  const force = isArchive(kind);
   return {
     label: "Delete",
     title: `Delete ${kind.noun} ${resource.name}`,
     isDanger: true,
+    confirmName: loss ? resource.name : undefined,
     about: (
       <>
         <p>
@@ -135,13 +128,14 @@ function remove({ workspace, kind, resource, verb, path }: Target): Draft {
             ? `Until its waiting period ends, hcpctl ${kind.name} undelete brings it back.`
             : "This cannot be undone."}
         </p>
+        {loss && <p className="font-medium">{loss}</p>}
         {verb.summary.includes(".") && <p>{sentence(verb.summary)}</p>}
         {kind.name === "backup" && <LastCopy backup={resource as Schemas["Backup"]} />}
         <Dependents id={resource.id} />
       </>
     ),
-    call: () => ({ method: "DELETE", path }),
-    command: () => [kind.name, "delete", resource.id],
+    call: () => ({ method: "DELETE", path, query: { force: force || undefined } }),
+    command: () => [kind.name, "delete", resource.id, ...(force ? ["--force"] : [])],
     next: () => leave(workspace, kind.plural, resource),
   };
 }
@@ -155,15 +149,23 @@ export function leave({ home }: Workspace, plural: string, { id, name }: Named):
 function ownVerb({ kind, resource, verb, path }: Target): Draft {
   const fields = withFlags(kind, verb.body?.fields ?? [], [...reservedFlags, "filter", "max"]);
   const states = verb.in ?? ["active"];
+  const loss = dangerousVerbs.get(verb.name);
   return {
     label: heading(verb.name),
     title: `${heading(verb.name)}: ${kind.noun} ${resource.name}`,
     isDisabled:
       !states.includes(resource.state) && !(resource.state === "active" && states.includes(resource.phase ?? "")),
-    about: <p>{sentence(verb.summary)}</p>,
+    isDanger: dangerousVerbs.has(verb.name),
+    confirmName: loss ? resource.name : undefined,
+    about: (
+      <>
+        <p>{sentence(verb.summary)}</p>
+        {loss && <p className="font-medium">{loss}</p>}
+      </>
+    ),
     fields,
     call: (body) => ({ method: "POST", path: `${path}/${verb.name}`, body: verb.body && body }),
     command: (values) => [kind.name, verb.name, resource.id, ...flags(fields, values)],
-    reveal: (response: Values) => revealSecrets(kind, response),
+    reveal: (response: Values) => revealSecrets(kind, resourceIn(response)),
   };
 }

@@ -3,7 +3,7 @@ import type { Values } from "@/api/types";
 import { textOf } from "@/forms/draft";
 import { labelOf } from "@/forms/field";
 import type { Field } from "@/forms/operation";
-import { bytes } from "@/ui/format";
+import { bytes, inCurrency } from "@/ui/format";
 import { Properties, Section, type Property } from "@/ui/page";
 import { Status } from "@/ui/status";
 import { Table, type Column } from "@/ui/table";
@@ -39,11 +39,16 @@ function withKey(object: Values, index: number): { id: string; object: Values } 
   return { id: String(index), object };
 }
 
+/** The fields that are money if their resource has a currency. */
+const amounts = ["amount", "spent", "forecast"];
+
 function showText(field: Field, text: string, values: Values): ReactNode {
   if (field.ref) return <Reference kind={field.ref} id={text} />;
   if (field.names && field.id_field)
     return <Reference kind={field.names} id={textOf(values[field.id_field]) || text} />;
   if (field.secret || field.file) return <Copyable text={text} label={labelOf(field)} />;
+  if (amounts.includes(field.name) && typeof values.currency === "string" && values.currency)
+    return inCurrency(Number(text), values.currency);
   if (field.enum && field.read_only) return <Status state={text} />;
   return field.read_only && /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(text) ? <Time at={text} /> : text;
 }

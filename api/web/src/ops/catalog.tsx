@@ -4,6 +4,7 @@ import { OperationButton } from "@/forms/buttons";
 import { flags } from "@/forms/command";
 import { textOf } from "@/forms/draft";
 import { nameField, type Field, type Operation } from "@/forms/operation";
+import { checkUnchanged } from "@/forms/update";
 import { References } from "@/kinds/reference";
 import { useWorkspace, type Workspace } from "@/session/workspace";
 import { gib, heading, mib, sentence } from "@/ui/format";
@@ -13,12 +14,13 @@ import { Status } from "@/ui/status";
 import type { Column } from "@/ui/table";
 import { Time } from "@/ui/text";
 import { create, Name, remove } from "./operations";
+import { importResult } from "./results";
 
 const nameColumn: Column<Named> = ["Name", (item): ReactNode => <Name item={item} />];
 
 /** Changes whether tenants can use an image or a flavor. */
 function offer(
-  { api, can }: Workspace,
+  { api, can, scope }: Workspace,
   noun: string,
   item: Named,
   verb: string,
@@ -35,7 +37,11 @@ function offer(
     title: `${heading(verb)} ${noun} ${item.name}`,
     isAllowed: isOffered && can(`ops.${noun}.write`),
     about: <p>{effects[verb]}</p>,
-    call: () => ({ method: "PATCH", path: `${api}/${noun}s/${item.id}`, body }),
+    async call() {
+      const path = `${api}/${noun}s/${item.id}`;
+      await checkUnchanged(scope, path, item, body);
+      return { method: "PATCH", path, body };
+    },
     command: () => [noun, verb, item.id],
   };
 }
@@ -64,6 +70,8 @@ export function ImagesPage(): ReactNode {
   ];
   const importImage = create(workspace, "image", fields, {
     label: "Import image",
+    result: importResult,
+    follow: (image: Named) => `${workspace.api}/images/${image.id}`,
     command: ({ url, ...values }) => [
       "image",
       "import",

@@ -15,6 +15,7 @@ import type { Column } from "@/ui/table";
 import { pairsOf, Time } from "@/ui/text";
 import { HostList } from "./hosts";
 import { connect, remove, verb } from "./operations";
+import { probeResult } from "./results";
 
 type Cluster = Schemas["ClusterView"];
 
@@ -53,6 +54,7 @@ function operations(workspace: Workspace, cluster: Cluster): Operation[] {
       isAllowed: can("ops.cluster.probe"),
       about: <p>HCP connects to the cluster, and reads its hosts and capabilities again.</p>,
       skipsDryRun: true,
+      result: probeResult,
     }),
     verb(workspace, "cluster", cluster, "maintenance", {
       label: enabled ? "Enter maintenance" : "Leave maintenance",

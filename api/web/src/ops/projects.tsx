@@ -5,6 +5,7 @@ import type { Named, Schemas } from "@/api/types";
 import { OperationButton, OperationMenu } from "@/forms/buttons";
 import { flags } from "@/forms/command";
 import type { Field, Operation } from "@/forms/operation";
+import { checkUnchanged } from "@/forms/update";
 import { commonProperties, Detail } from "@/kinds/detail";
 import { Reference } from "@/kinds/reference";
 import { useWorkspace, type Workspace } from "@/session/workspace";
@@ -45,7 +46,11 @@ function projectOperations(workspace: Workspace, project: Project): Operation[] 
       fields,
       initial: project,
       isUpdate: true,
-      call: (body) => ({ method: "PATCH", path: `${workspace.api}/projects/${project.id}`, body }),
+      async call(body) {
+        const path = `${workspace.api}/projects/${project.id}`;
+        await checkUnchanged(workspace.scope, path, project, body);
+        return { method: "PATCH", path, body };
+      },
       command: (values) => ["project", "update", project.id, ...flags(fields, values)],
     },
     remove(

@@ -9,6 +9,7 @@ import { Page } from "@/ui/page";
 import { Status } from "@/ui/status";
 import type { Column } from "@/ui/table";
 import { connect, Name, remove, verb } from "./operations";
+import { checkResult, repairResult } from "./results";
 
 type Provider = Schemas["Provider"];
 
@@ -33,11 +34,14 @@ function operations(workspace: Workspace, provider: Provider): Operation[] {
       isAllowed: workspace.can("ops.provider.check"),
       about: <p>HCP connects to the provider, and updates its health.</p>,
       skipsDryRun: true,
+      result: checkResult,
     }),
     verb(workspace, "provider", provider, "repair", {
       label: "Repair",
       isAllowed: workspace.can("ops.provider.write"),
       about: <p>HCP compares the provider with its store, and undoes changes that were made there by hand.</p>,
+      result: repairResult,
+      follow: () => `${workspace.api}/providers/${provider.id}`,
     }),
     remove(workspace, "provider", provider, "HCP forgets its credentials, and tenants can no longer use it."),
   ];
@@ -45,7 +49,10 @@ function operations(workspace: Workspace, provider: Provider): Operation[] {
 
 export function ProvidersPage(): ReactNode {
   const workspace = useWorkspace();
-  const add = connect(workspace, "provider", "add", "ovn, powerdns or rgw", { label: "Add provider" });
+  const add = connect(workspace, "provider", "add", "ovn, powerdns or rgw", {
+    label: "Add provider",
+    result: checkResult,
+  });
   return (
     <Page
       title="Providers"

@@ -4,6 +4,7 @@ import type { Named, Schemas, Values } from "@/api/types";
 import { OperationButton } from "@/forms/buttons";
 import { flags } from "@/forms/command";
 import type { Field, Operation } from "@/forms/operation";
+import { checkUnchanged } from "@/forms/update";
 import { allowancesOf, QuotaTable } from "@/project/quota";
 import { useWorkspace } from "@/session/workspace";
 import { heading } from "@/ui/format";
@@ -15,10 +16,17 @@ function limitsOf(patch: Values): Values {
   return Object.fromEntries(Object.entries(patch).map(([name, limit]) => [name, limit ?? "unlimited"]));
 }
 
+function valuesOf({ lines }: Schemas["QuotaSubject"]): Values {
+  return Object.fromEntries(
+    lines.filter((line) => line.limit !== "unlimited").map((line) => [line.resource, line.limit]),
+  );
+}
+
 export function Quota({ scope, subject }: { scope: "project" | "org"; subject: Named }): ReactNode {
   const { api, can } = useWorkspace();
   const path = `${api}/quotas/${scope}/${subject.id}`;
-  function edit({ lines, default_limits: defaults }: Schemas["QuotaSubject"]): Operation {
+  function edit(quota: Schemas["QuotaSubject"]): Operation {
+    const { lines, default_limits: defaults } = quota;
     const fields = lines.map(({ resource: name }): Field => ({
       name,
       type: "integer",
@@ -31,11 +39,12 @@ export function Quota({ scope, subject }: { scope: "project" | "org"; subject: N
       isAllowed: can("ops.quota.write"),
       about: <p>A limit below the current usage removes nothing. It only refuses requests for more.</p>,
       fields,
-      initial: Object.fromEntries(
-        lines.filter((line) => line.limit !== "unlimited").map((line) => [line.resource, line.limit]),
-      ),
+      initial: valuesOf(quota),
       isUpdate: true,
-      call: (patch) => ({ method: "PUT", path, body: { limits: limitsOf(patch) } }),
+      async call(patch) {
+        await checkUnchanged("ops", path, quota, patch, valuesOf);
+        return { method: "PUT", path, body: { limits: limitsOf(patch) } };
+      },
       command: (patch) => ["quota", "set", scope, subject.name, ...flags(fields, limitsOf(patch))],
     };
   }

@@ -12,14 +12,22 @@ function targetOf({ target = "" }: Schemas["AuditRecord"]): string {
 }
 
 const columns: Column<Schemas["AuditRecord"]>[] = [
-  ["Action", (row): ReactNode => <span className="font-medium">{row.action}</span>],
+  [
+    "Action",
+    (row): ReactNode => (
+      <span className="font-medium">
+        {row.action}
+        {row.dry_run && " (dry run)"}
+      </span>
+    ),
+  ],
   ["Time", (row): ReactNode => <span className="whitespace-nowrap">{dateTime(row.time)}</span>],
   ["Actor", (row): ReactNode => row.actor],
   ["Target", (row): ReactNode => row.target && <span className="code">{targetOf(row)}</span>],
   [
     "Result",
     (row): ReactNode => (
-      <span className={(row.status ?? 0) >= 400 ? "text-bad" : undefined}>
+      <span className={(row.status ?? 0) >= 400 && !row.dry_run ? "text-bad" : undefined}>
         {row.result}
         {row.reason && <span className="block text-xs text-quiet">{row.reason}</span>}
       </span>

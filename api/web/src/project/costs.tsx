@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 import { send, type Query } from "@/api/client";
 import type { Schemas } from "@/api/types";
 import { useWorkspace } from "@/session/workspace";
-import { dateTime } from "@/ui/format";
+import { dateTime, inCurrency } from "@/ui/format";
 import { SelectFilter, useParam } from "@/ui/list";
 import { Loaded, Notice } from "@/ui/notice";
 import { Page, Properties } from "@/ui/page";
@@ -49,9 +49,7 @@ function sum(amounts: (string | undefined)[]): number | undefined {
 }
 
 function money({ currency }: Report, amount: number | undefined): string | undefined {
-  if (amount === undefined || !currency) return undefined;
-  const digits = amount > 0 && amount < 0.01 ? { maximumSignificantDigits: 2 } : {};
-  return amount.toLocaleString(undefined, { style: "currency", currency, ...digits });
+  return amount === undefined || !currency ? undefined : inCurrency(amount, currency);
 }
 
 /** Shows zero only if all usage of the group is free. */

@@ -4,6 +4,7 @@ import { OperationButton } from "@/forms/buttons";
 import { flags } from "@/forms/command";
 import { textOf } from "@/forms/draft";
 import type { Field, Operation } from "@/forms/operation";
+import { checkUnchanged } from "@/forms/update";
 import { Reference } from "@/kinds/reference";
 import { parseLRN, useWorkspace, type Workspace } from "@/session/workspace";
 import { WholeList } from "@/ui/list";
@@ -78,7 +79,10 @@ function operations(workspace: Workspace, member: Member): Operation[] {
       fields,
       initial: member,
       isUpdate: true,
-      call: (body) => ({ method: "PATCH", path, body }),
+      async call(body) {
+        await checkUnchanged(workspace.scope, path, member, body);
+        return { method: "PATCH", path, body };
+      },
       command: (values) => ["member", "update", member.id, ...flags(fields, values)],
     },
     {

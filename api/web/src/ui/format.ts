@@ -45,6 +45,11 @@ export function sizes(size: { vcpus: number; memory_mib: number; disk_gib: numbe
   return `${count(size.vcpus, "vCPU")}, ${mib(size.memory_mib)} memory, ${gib(size.disk_gib)} disk`;
 }
 
+export function inCurrency(amount: number, currency: string): string {
+  const digits = amount > 0 && amount < 0.01 ? { maximumSignificantDigits: 2 } : {};
+  return amount.toLocaleString(undefined, { style: "currency", currency, ...digits });
+}
+
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < 120_000) return `${number(ms / 1_000)} s`;

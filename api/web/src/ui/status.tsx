@@ -12,9 +12,10 @@ export const toneClass: Record<Tone, string> = {
 };
 
 const states: [Tone, string][] = [
-  ["good", "active attached healthy migrated ok reachable ready running succeeded"],
-  ["warn", "cordoned degraded deprecated maintenance unknown waiting warning withheld"],
-  ["bad", "critical error failed failing missing needs_attention stuck undo_failed unhealthy unreachable"],
+  ["good", "active attached available connected healthy migrated ok reachable ready running succeeded"],
+  ["warn", "cordoned degraded deprecated maintenance no_data silent unknown waiting warning withheld"],
+  ["bad", "critical error exceeded failed failing firing lost missing needs_attention not-ready stuck"],
+  ["bad", "unavailable undo_failed unhealthy unreachable"],
 ];
 
 function toneOf(state: string): Tone {

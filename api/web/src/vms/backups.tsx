@@ -2,10 +2,10 @@
 import type { ReactNode } from "react";
 import { problemOf } from "@/api/client";
 import { useApi } from "@/api/queries";
-import type { Accepted, Resource, Schemas } from "@/api/types";
+import type { Accepted, Resource, Schemas, VM } from "@/api/types";
 import { named } from "@/forms/command";
 import { textOf } from "@/forms/draft";
-import type { Operation } from "@/forms/operation";
+import type { Field, Operation } from "@/forms/operation";
 import { Reference } from "@/kinds/reference";
 import { Affected } from "@/kinds/related";
 import { useWorkspace, type Workspace } from "@/session/workspace";
@@ -42,13 +42,17 @@ export function LastCopy({ backup }: { backup: Schemas["Backup"] }): ReactNode {
 }
 
 function restore(workspace: Workspace, backup: Schemas["Backup"]): Operation {
-  const fields = vmFields(workspace, {
+  const settings = vmFields(workspace, {
     name: { label: "Name of the new VM" },
     flavor: { required: false, doc: "By default, that of the original VM" },
     zone: { doc: "By default, that of the original VM" },
     networks: { doc: "By default, those of the original VM" },
     power: {},
+    description: { advanced: true, doc: "By default, that of the original VM" },
+    labels: { advanced: true, doc: "By default, those of the original VM" },
   });
+  const doc = "Leave out the labels of the original VM, so that no selector matches the new one";
+  const fields: Field[] = [...settings, { name: "no_labels", type: "boolean", advanced: true, doc }];
   return {
     label: "Restore as a new VM",
     title: `Restore backup ${backup.name} as a new VM`,
@@ -57,6 +61,12 @@ function restore(workspace: Workspace, backup: Schemas["Backup"]): Operation {
     fields,
     call: (body) => ({ method: "POST", path: `${workspace.api}/backups/${backup.id}/restore`, body }),
     command: (values) => ["backup", "restore", backup.id, ...named(fields, values)],
+    preview: ({ resource }: Accepted<Partial<VM> | undefined>) => (
+      <Affected
+        title="The new VM gets these labels, and whatever selects VMs by them includes it:"
+        items={Object.entries(resource?.labels ?? {}).map(([key, value]) => `${key}=${value}`)}
+      />
+    ),
     next: (accepted: Accepted) => `${workspace.home}/vms/${accepted.resource_id}`,
   };
 }
@@ -102,6 +112,9 @@ function run({ api, can }: Workspace, schedule: Resource): Operation {
     about: <p>HCP starts a backup of each source of the schedule.</p>,
     call: () => ({ method: "POST", path: `${api}/backup-schedules/${schedule.id}/run` }),
     command: () => ["backup-schedule", "run", schedule.id],
+    result: ({ backups }: Schemas["ScheduleRun"]) => ({
+      state: backups.length === 0 || backups.some((backup) => backup.error) ? "failed" : "started",
+    }),
     reveal: ({ backups }: Schemas["ScheduleRun"]) =>
       backups.length === 0 ? (
         <Notice tone="warn">The schedule has no source, so no backup was started.</Notice>

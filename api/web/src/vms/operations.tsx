@@ -103,12 +103,23 @@ function edit(workspace: Workspace, vm: VM): Operation {
 }
 
 function resize(workspace: Workspace, vm: VM): Operation {
-  const disk = { flag: "disk-gib", required: true, doc: "A disk can only grow" };
+  const path = `${workspace.api}/vms/${vm.id}`;
+  const disk = { flag: "disk-gib", required: true, doc: "It applies instead of the flavor’s size, and can only grow" };
+  const fields = vmFields(workspace, { flavor: {}, disk_gib: disk });
+  const valuesOf = ({ flavor }: VM): Values => ({ flavor: flavor.name, disk_gib: flavor.disk_gib });
+  // Without disk_gib, the API would give the disk the size of the new flavor.
+  const withDisk = (patch: Values): Values => ({ ...patch, disk_gib: patch.disk_gib ?? vm.flavor.disk_gib });
   return verb(workspace, vm, "resize", {
-    about: <p>Depending on the hypervisor, a running VM is restarted.</p>,
-    fields: vmFields(workspace, { flavor: {}, disk_gib: disk }),
-    initial: { flavor: vm.flavor.name, disk_gib: vm.flavor.disk_gib },
+    about: <p>Depending on the hypervisor, a running VM is restarted or must be stopped first.</p>,
+    fields,
+    initial: valuesOf(vm),
     isUpdate: true,
+    async call(patch) {
+      const body = withDisk(patch);
+      await checkUnchanged(workspace.scope, path, vm, body, valuesOf);
+      return { method: "POST", path: `${path}/resize`, body };
+    },
+    command: (patch) => ["vm", "resize", vm.id, ...flags(fields, withDisk(patch))],
   });
 }
 

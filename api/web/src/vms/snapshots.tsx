@@ -5,7 +5,7 @@ import { flags, named } from "@/forms/command";
 import { nameField, type Field, type Operation } from "@/forms/operation";
 import { Affected } from "@/kinds/related";
 import { useWorkspace, type Workspace } from "@/session/workspace";
-import { dateTime } from "@/ui/format";
+import { dateTime, sizes } from "@/ui/format";
 import { Section } from "@/ui/page";
 import { Status } from "@/ui/status";
 import { Table, type Column } from "@/ui/table";
@@ -21,6 +21,15 @@ const columns: Column<Snapshot>[] = [
 ];
 
 const effects = { revert: "is reverted too", overwrite: "is detached now, but is overwritten", detach: "is detached" };
+
+/** Takes the VM of the dry run, which is current even if the page is not. */
+function stateAfter(vm: VM, { has_memory: hasMemory, flavor }: Snapshot): (string | false)[] {
+  const text = (each: VM["flavor"]): string => `${each.name} (${sizes(each)})`;
+  return [
+    hasMemory ? "is running, from the memory in the snapshot" : "is stopped, because the snapshot has no memory",
+    text(flavor) !== text(vm.flavor) && `has the flavor ${text(flavor)} instead of ${text(vm.flavor)}`,
+  ];
+}
 
 function take({ api, can }: Workspace, vm: VM): Operation {
   const fields: Field[] = [nameField, { name: "memory", type: "boolean", label: "Include the memory" }];
@@ -52,12 +61,15 @@ function operations({ api, can }: Workspace, vm: VM, snapshot: Snapshot): Operat
       fields,
       call: (body) => ({ method: "POST", path: `${path}/revert`, body }),
       command: (values) => ["vm", "snapshot", "revert", vm.id, snapshot.id, ...flags(fields, values)],
-      effects: ({ job }: Accepted) => job.volumes ?? [],
-      preview: ({ job }: Accepted) => (
-        <Affected
-          title="These volumes are affected:"
-          items={job.volumes?.map(({ name, effect }) => `${name} ${effects[effect]}`) ?? []}
-        />
+      effects: ({ job, resource }: Accepted<VM>) => [job.volumes ?? [], stateAfter(resource, snapshot)],
+      preview: ({ job, resource }: Accepted<VM>) => (
+        <>
+          <Affected title="Afterwards, the VM:" items={stateAfter(resource, snapshot)} />
+          <Affected
+            title="These volumes are affected:"
+            items={job.volumes?.map(({ name, effect }) => `${name} ${effects[effect]}`) ?? []}
+          />
+        </>
       ),
     },
     {

@@ -82,7 +82,10 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
       fields: size,
       initial: volume,
       isUpdate: true,
-      call: (body) => ({ method: "POST", path: `${path}/grow`, body }),
+      async call(body) {
+        await checkUnchanged(workspace.scope, path, volume, body);
+        return { method: "POST", path: `${path}/grow`, body };
+      },
       command: (values) => ["volume", "grow", id, ...flags(size, values)],
     },
     {
@@ -100,6 +103,7 @@ export function volumeOperations(workspace: Workspace, volume: Volume): Operatio
       title: `Delete volume ${name}`,
       isAllowed: can("delete"),
       isDanger: true,
+      confirmName: name,
       about: (
         <>
           <p>

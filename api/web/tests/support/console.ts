@@ -38,13 +38,25 @@ export async function submit(page: Page): Promise<void> {
   await expectSuccess(page, title);
 }
 
+export function notification(page: Page, title: string): Locator {
+  return page.getByRole("log").locator("> div").filter({ hasText: title });
+}
+
 /** Waits until the notification of a change has reported its success, and dismisses it. */
 export async function expectSuccess(page: Page, title: string): Promise<void> {
-  const notification = page.getByRole("log").locator("> div").filter({ hasText: title });
+  const shown = notification(page, title);
   // A success disappears by itself after a few seconds, and a failure never does.
-  await expect(notification.filter({ hasNotText: "Succeeded" })).toBeHidden();
-  await notification.getByRole("button", { name: "Dismiss" }).evaluateAll((buttons) => {
+  await expect(shown.filter({ hasNotText: "Succeeded" })).toBeHidden();
+  await shown.getByRole("button", { name: "Dismiss" }).evaluateAll((buttons) => {
     for (const button of buttons) (button as HTMLElement).click();
+  });
+}
+
+/** Adds fields to the responses for one path of the project. */
+export async function amend(page: Page, path: string, fields: object): Promise<void> {
+  await page.route(`**/v1/projects/*${path}`, async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, json: { ...((await response.json()) as object), ...fields } });
   });
 }
 
