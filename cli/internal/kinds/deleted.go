@@ -14,6 +14,9 @@ import (
 
 // deleteConsequence is what the confirmation of a delete says.
 func deleteConsequence(k command.Kind) string {
+	if len(k.CopyOf) > 0 {
+		return "All data that it keeps is lost for good, and it may be the only copy. This cannot be undone."
+	}
 	if !k.KeepsDeleted {
 		return "This cannot be undone."
 	}

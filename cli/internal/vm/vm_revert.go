@@ -2,6 +2,7 @@ package vm
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
+	"github.com/lotuscloud/hcp/internal/clients/display"
 	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
@@ -36,14 +38,20 @@ func snapshotRevert(a *command.App) *cobra.Command {
 			return err
 		}
 		send := func(ctx context.Context, p *client.Project, name string, opts ...client.CallOption) (client.Accepted, error) {
-			return p.RevertSnapshotWith(ctx, name, args[1], in, opts...)
+			accepted, err := p.RevertSnapshotWith(ctx, name, args[1], in, opts...)
+			if err == nil && a.IsDryRun {
+				for _, sentence := range revertEffects(accepted.Resource, args[1]) {
+					a.Note("%s", sentence)
+				}
+			}
+			return accepted, err
 		}
-		plan := func() (hcp.JobView, error) {
+		plan := func() (hcp.AcceptedView, error) {
 			planned, err := send(cmd.Context(), p, args[0], client.DryRun())
 			if err != nil {
 				err = a.About("vm", args[0], "revert").Failed(err)
 			}
-			return planned.Job, err
+			return planned.AcceptedView, err
 		}
 		if err := confirmRevert(a, *yes, args, plan); err != nil {
 			return err
@@ -54,7 +62,7 @@ func snapshotRevert(a *command.App) *cobra.Command {
 }
 
 // confirmRevert plans again after the prompt, because volumes may have been attached while it was open.
-func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.JobView, error)) error {
+func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.AcceptedView, error)) error {
 	confirm := func(effects ...string) error {
 		sentences := append([]string{"The VM's current state, including changes to its disk, is lost."}, effects...)
 		return a.Confirm(yes, "vm snapshot revert", args, "VM", strings.Join(sentences, "\n"))
@@ -66,15 +74,32 @@ func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.Job
 	if err != nil {
 		return err
 	}
-	if err := confirm(command.VolumeEffects(shown)...); err != nil {
+	if err := confirm(append(revertEffects(shown.Resource, args[1]), command.VolumeEffects(shown.Job)...)...); err != nil {
 		return err
 	}
 	current, err := plan()
-	if err != nil || slices.Equal(current.Volumes, shown.Volumes) {
+	if err != nil || slices.Equal(current.Job.Volumes, shown.Job.Volumes) {
 		return err
 	}
 	return &failure.Error{Code: hcp.CodeConflict, Reason: "volumes_changed", Hint: "run the command again to see what it changes now",
 		Message: "the VM's volumes changed while the prompt was open; nothing was done"}
+}
+
+// revertEffects says in which power state and with which sizes a revert leaves a VM.
+func revertEffects(vm hcp.VMView, snapshot string) []string {
+	i := slices.IndexFunc(vm.Snapshots, func(s hcp.SnapshotView) bool { return s.Name == snapshot || string(s.ID) == snapshot })
+	if i < 0 {
+		return nil
+	}
+	sentences := []string{"The VM is stopped afterwards, because the snapshot has no memory."}
+	if vm.Snapshots[i].HasMemory {
+		sentences[0] = "The VM is running afterwards, from the memory in the snapshot."
+	}
+	if former := vm.Snapshots[i].Flavor; former != vm.Flavor {
+		sentences = append(sentences, fmt.Sprintf("It returns to the flavor %s, with %d vCPU, %d MiB of memory and a boot disk of %d GiB.",
+			display.Printable(former.Name), former.VCPUs, former.MemoryMiB, former.DiskGiB))
+	}
+	return sentences
 }
 
 // willPrompt reports whether confirm is going to ask at the terminal.
