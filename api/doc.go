@@ -5,6 +5,4 @@
 // This package only assembles the server. areas.go lists the core areas (api/internal/...) and services.go the services
 // (internal/services/*/routes); each declares its routes beside its handlers. The machinery that they share is in
 // internal/rest, so start reading there.
-//
-// The exported types are defined here and converted, because an alias of an internal type would break the released API.
 package api

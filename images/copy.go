@@ -196,18 +196,6 @@ func (k *Keeper) check(ctx context.Context, id hcp.ImageID, cluster hcp.ClusterI
 	}
 }
 
-// Lost reports the loss of the current copy, if it has that reference.
-//
-// Deprecated: Use ReportLoss, which can tell a late report from a second loss.
-func (k *Keeper) Lost(ctx context.Context, id hcp.ImageID, cluster hcp.ClusterID, ref string) (artefact string, coming bool) {
-	i, err := k.get(ctx, id)
-	if err != nil {
-		return "", false
-	}
-	newer, coming := k.ReportLoss(ctx, id, cluster, hcp.ImageCopyRef{Artefact: ref, ReadyAt: i.CopyRef(cluster).ReadyAt})
-	return newer.Artefact, coming
-}
-
 // ReportLoss records that a cluster does not have the copy seen, which the caller must have read
 // before it asked the cluster. If another copy has replaced it, nothing changes and that copy is
 // returned. Otherwise the file is copied once more, if HCP keeps it, and coming reports whether it

@@ -66,7 +66,7 @@ func record(source, target string) error {
 		return err
 	}
 	files := fstest.MapFS{openAPIPath: {Data: document}}
-	public, err := loadPublicPackages(source)
+	public, err := loadGoAPI(source)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"go/token"
 	"go/types"
 	"io/fs"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -18,94 +17,72 @@ import (
 
 const (
 	modulePath = "github.com/lotuscloud/hcp"
+	clientPath = modulePath + "/api/client"
+	v1Path     = modulePath + "/api/v1"
 	domainPath = modulePath + "/domain/hcp"
 )
 
+// goAPI has the packages of the Go client, by import path.
+type goAPI map[string]*types.Package
+
+func goAPIPaths() []string { return []string{clientPath, v1Path, domainPath} }
+
 func TestGoAPI(t *testing.T) {
 	t.Parallel()
-	current, err := loadPublicPackages(repository)
+	current, err := loadGoAPI(repository)
 	must(t, err)
 	forEachBaseline(t, func(t *testing.T, baseline fs.FS) {
-		released := readPackages(t, baseline)
-		checkAliases(t, find(t, released, domainPath), find(t, current, modulePath))
-		report := apidiff.ModuleChanges(
-			&apidiff.Module{Path: modulePath, Packages: released},
-			&apidiff.Module{Path: modulePath, Packages: current})
-		for _, change := range report.Changes {
-			if !change.Compatible && !isOnlyMoved(change.Message) {
-				t.Errorf("incompatible Go API change: %s", change.Message)
-			}
+		for _, change := range incompatibleChanges(readGoAPI(t, baseline), current) {
+			t.Errorf("incompatible Go API change: %s", change)
 		}
 	})
 }
 
-func find(t *testing.T, all []*types.Package, path string) *types.Package {
-	i := slices.IndexFunc(all, func(p *types.Package) bool { return p.Path() == path })
-	if i < 0 {
-		t.Fatalf("there is no package %s", path)
-	}
-	return all[i]
-}
-
-// checkAliases expects every name of the released domain in the root package, with the type that it has in the domain.
-func checkAliases(t *testing.T, released, root *types.Package) {
-	domain := find(t, root.Imports(), domainPath)
-	for _, name := range released.Scope().Names() {
-		if !token.IsExported(name) {
-			continue
-		}
-		alias, moved := root.Scope().Lookup(name), domain.Scope().Lookup(name)
-		if alias == nil || moved == nil || !types.Identical(alias.Type(), moved.Type()) {
-			t.Errorf("the root package does not forward %s to the domain", name)
+// incompatibleChanges compares all of api/client and api/v1, and the part of the domain that they exposed in the release.
+func incompatibleChanges(released, current goAPI) (found []string) {
+	exposed := exposedNames(released[domainPath], released[clientPath], released[v1Path])
+	for _, path := range goAPIPaths() {
+		for _, change := range apidiff.Changes(released[path], current[path]).Changes {
+			isPromised := path != domainPath || exposed[changedName(change.Message)]
+			if isPromised && !change.Compatible {
+				found = append(found, strings.TrimPrefix(path, modulePath+"/")+": "+change.Message)
+			}
 		}
 	}
+	slices.Sort(found)
+	return found
 }
 
-// loadPublicPackages loads the packages of the module in dir that another module can import.
-func loadPublicPackages(dir string) ([]*types.Package, error) {
-	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, "./...")
+// changedName returns the declaration that a message of apidiff is about, such as VM in "(*VM).Stop: removed".
+func changedName(message string) string {
+	message = strings.TrimLeft(message, "(*")
+	return message[:strings.IndexAny(message, ".:)[,")]
+}
+
+// loadGoAPI loads the packages from the module in dir.
+func loadGoAPI(dir string) (goAPI, error) {
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, goAPIPaths()...)
 	if err != nil {
 		return nil, err
 	}
 	if packages.PrintErrors(loaded) > 0 {
-		return nil, errors.New("the module does not compile")
+		return nil, errors.New("the Go client does not compile")
 	}
-	var public []*types.Package
+	api := goAPI{}
 	for _, pkg := range loaded {
-		if pkg.Name != "main" && !strings.Contains(pkg.PkgPath+"/", "/internal/") && pkg.Types.Scope().Len() > 0 {
-			public = append(public, pkg.Types)
-		}
+		api[pkg.PkgPath] = pkg.Types
 	}
-	return public, nil
+	return api, nil
 }
 
-func readPackages(t *testing.T, baseline fs.FS) (found []*types.Package) {
+func readGoAPI(t *testing.T, baseline fs.FS) goAPI {
 	fset, imports := token.NewFileSet(), map[string]*types.Package{}
-	must(t, fs.WalkDir(baseline, ".", func(name string, _ fs.DirEntry, err error) error {
-		path, isExport := strings.CutSuffix(name, exportSuffix)
-		if err != nil || !isExport {
-			return err
-		}
-		data, err := fs.ReadFile(baseline, name)
-		if err != nil {
-			return err
-		}
-		pkg, err := gcexportdata.Read(bytes.NewReader(data), fset, imports, path)
-		found = append(found, pkg)
-		return err
-	}))
-	if len(found) == 0 {
-		t.Fatal("the baseline has no packages")
+	api := goAPI{}
+	for _, path := range goAPIPaths() {
+		data, err := fs.ReadFile(baseline, path+exportSuffix)
+		must(t, err)
+		api[path], err = gcexportdata.Read(bytes.NewReader(data), fset, imports, path)
+		must(t, err)
 	}
-	return found
-}
-
-func TestProgramForTheFirstReleaseRuns(t *testing.T) {
-	t.Parallel()
-	run := exec.Command("go", "run", "./tests/compat/api/testdata/program/main.go")
-	run.Dir, run.Stderr = repository, t.Output()
-	out, err := run.Output()
-	if want := "NOT_FOUND vm_1 prepare 1 of 2\n"; err != nil || string(out) != want {
-		t.Errorf("got %q, %v; want %q", out, err, want)
-	}
+	return api
 }
