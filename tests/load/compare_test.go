@@ -11,10 +11,10 @@ import (
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
-// compareWithRelease compares this version with commit 48b4a5ad.
+// compareWithRelease compares this version with release 0.2.0.
 func compareWithRelease(b *bench) {
 	for _, engine := range []string{onSQLite, onPostgres} {
-		b.sayHeading(engine, "48b4a5ad", "current")
+		b.sayHeading(engine, "0.2.0", "current")
 		b.compareOn(engine, otherBin(b, "HCP_BENCH_RELEASE"), "stop")
 	}
 }

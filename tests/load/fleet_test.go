@@ -65,7 +65,7 @@ func fleetCosts(b *bench) {
 
 	b.say("   VMs  version  idle CPU    memory  create CPU  power-off: mean    worst")
 	for _, f := range fleets {
-		b.say("%6d  %s  %6.2f %%  %4.0f MiB  %7.2f ms  %13.1f s  %5.1f s", f.size, versionName(f.version), f.idle, f.memory, f.create,
+		b.say("%6d  %-7s  %6.2f %%  %4.0f MiB  %7.2f ms  %13.1f s  %5.1f s", f.size, versionName(f.version), f.idle, f.memory, f.create,
 			f.meanNoticed(), slices.Max(f.noticed[:]))
 	}
 	b.rewrite(performancePage, "charts", func(string) string {

@@ -40,7 +40,7 @@ func otherBin(t testing.TB, variable string) string {
 func firstReleaseBin(t testing.TB) string { return otherBin(t, "HCP_BENCH_FIRST_RELEASE") }
 
 // versionName names one side of a comparison with the first release.
-func versionName(side int) string { return []string{"99396fb", "current"}[side] }
+func versionName(side int) string { return []string{"0.1.0", "current"}[side] }
 
 func planeOf(w *world) *plane {
 	return &plane{nodes: []*world{w}, zones: []string{"local"}, clients: batchClients}
