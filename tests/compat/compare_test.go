@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -19,6 +20,8 @@ func ignoredFields(object map[string]any) []string {
 	switch {
 	case object["driver"] != nil: // The check connects the cluster to a new hypervisor process.
 		return append(ignored, "endpoint", "info", "reachability", "updated_at")
+	case strings.HasPrefix(text(object, "version"), "restic "): // This is the health of a backup target, with the installed restic.
+		return append(ignored, "version")
 	case object["name"] == "unfinished": // hcpd takes up the job of this VM when it starts.
 		return append(ignored, "updated_at")
 	case object["name"] == "start" && object["finished_at"] == nil:
@@ -77,6 +80,9 @@ func TestDifferences(t *testing.T) {
 		{`{"a": 1, "hint": "x"}`, `{"a": 1, "hint": "y", "b": 2}`, 0},
 		{`{"a": 1, "b": {"c": true}}`, `{"b": {"c": false}}`, 2},
 		{`{"a": [], "b": {}, "c": "x"}`, `{"a": null, "b": [], "c": {}}`, 3},
+		{`{"state": "healthy", "version": "restic 0.14.0"}`, `{"state": "healthy", "version": "restic 0.18.0"}`, 0},
+		{`{"state": "healthy", "version": "restic 0.14.0"}`, `{"state": "unreachable"}`, 1},
+		{`{"version": "1"}`, `{"version": "2"}`, 1},
 		{`{"vms": [1]}`, `{"vms": [1, 1]}`, 1},
 		{`{"lines": [{"id": "a"}]}`, `{"lines": [{"id": "b"}, {"id": "a"}]}`, 0},
 		{`{"lines": [{"id": "a"}]}`, `{"lines": [{"id": "b"}]}`, 1},
