@@ -58,12 +58,12 @@ func TestOwnersWhoLeaveAtTwoNodesKeepOneOwner(t *testing.T) {
 	}
 }
 
-// The first release cannot check formats, so it has to ignore the binding.
+// The first release cannot check formats, so it has to ignore the binding. The second one lacks its format and must not start.
 func TestADowngradeDoesNotWidenALimitedRole(t *testing.T) {
 	t.Parallel()
 	for release, options := range map[string]harness.PlaneOptions{
-		"first":    {Embedded: true, FirstRelease: true},
-		"previous": {Embedded: true, Previous: true},
+		"first":  {Embedded: true, FirstRelease: true},
+		"second": {Embedded: true, SecondRelease: true},
 	} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -90,7 +90,7 @@ func TestADowngradeDoesNotWidenALimitedRole(t *testing.T) {
 				expectRead(other, false)
 				n.Kill()
 			} else if err == nil || !strings.Contains(err.Error(), "does not support") {
-				t.Fatalf("the previous release does not refuse the formats: %v", err)
+				t.Fatalf("the second release does not refuse the formats: %v", err)
 			}
 			n.Upgrade()
 			ok(t, n.Start())

@@ -53,6 +53,8 @@ type PlaneOptions struct {
 	Previous bool
 	// FirstRelease is like Previous, with commit 99396fb as the old release.
 	FirstRelease bool
+	// SecondRelease is like Previous, with commit 48b4a5ad as the old release.
+	SecondRelease bool
 	// TryFor is how long a Caller waits for one node before it tries the next. The default is three seconds.
 	TryFor time.Duration
 	// TLS makes the nodes serve their API with this certificate.
@@ -99,7 +101,7 @@ func StartPlane(t testing.TB, opt PlaneOptions) *ControlPlane {
 			t.Skip(err)
 		}
 	}
-	if opt.Previous || opt.FirstRelease {
+	if opt.startsOld() {
 		needPrevious(t, opt)
 	}
 	p.opt, p.Net = opt, opt.OnNetwork
@@ -217,7 +219,7 @@ func (p *ControlPlane) makeNodes() {
 			node.program, node.env = "hcpd-clock", append(node.env, "CLOCK_ERROR="+node.clockFile())
 		}
 		node.old = p.opt.oldProgram()
-		if p.opt.Previous || p.opt.FirstRelease {
+		if p.opt.startsOld() {
 			node.Downgrade()
 		}
 		for k, v := range p.opt.Env {

@@ -15,9 +15,22 @@ const (
 	firstCommit  = "99396fb45746d63f9bc536cf278ce817f7c5b75e"
 )
 
+// secondProgram is hcpd of the second release, which checks formats and predates regions and roles on one resource.
+const (
+	secondProgram = "hcpd-second"
+	secondCommit  = "48b4a5add9fc8f3e2c58f8f7bea6e61027fb6ad6"
+)
+
+func (opt PlaneOptions) startsOld() bool {
+	return opt.Previous || opt.FirstRelease || opt.SecondRelease
+}
+
 func (opt PlaneOptions) oldProgram() string {
-	if opt.FirstRelease {
+	switch {
+	case opt.FirstRelease:
 		return firstProgram
+	case opt.SecondRelease:
+		return secondProgram
 	}
 	return previousProgram
 }
@@ -36,6 +49,8 @@ func needPrevious(t testing.TB, opt PlaneOptions) {
 	args := []string{filepath.Join(dir, opt.oldProgram())}
 	if opt.FirstRelease {
 		args = append(args, firstCommit)
+	} else if opt.SecondRelease {
+		args = append(args, secondCommit)
 	}
 	if out, err := exec.Command(script, args...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", script, err, out)

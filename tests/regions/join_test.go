@@ -110,14 +110,15 @@ func TestAHomeThatHasForgottenARegionSaysSo(t *testing.T) {
 	eu.admin.until("project list", "demo-us")
 }
 
+// The second release is the last one without regions.
 func TestAnEarlierReleaseCannotJoin(t *testing.T) {
 	t.Parallel()
 	eu := startCloud(t, "eu")["eu"]
-	old := startSite(t, "us", eu.cuts, harness.PlaneOptions{Previous: true})
+	old := startSite(t, "us", eu.cuts, harness.PlaneOptions{SecondRelease: true})
 	old.admin.fails(joinLine(t, eu, old, "us")+renames, "upgrade")
 	lacks(t, eu.admin.does("region list -o name"), "us")
 
-	mixed := startSite(t, "us", eu.cuts, harness.PlaneOptions{Previous: true, Nodes: 2})
+	mixed := startSite(t, "us", eu.cuts, harness.PlaneOptions{SecondRelease: true, Nodes: 2})
 	first := mixed.Nodes[0]
 	ok(t, first.Terminate(patience))
 	first.Upgrade()

@@ -50,8 +50,13 @@ var (
 		Build:  []string{"deploy/ci/previous.sh", "bin/hcpd-first", "99396fb45746d63f9bc536cf278ce817f7c5b75e"},
 		Inputs: []string{"deploy/ci/previous.sh"},
 	}
+	hcpdSecond = program{
+		Name:   "hcpd-second",
+		Build:  []string{"deploy/ci/previous.sh", "bin/hcpd-second", "48b4a5add9fc8f3e2c58f8f7bea6e61027fb6ad6"},
+		Inputs: []string{"deploy/ci/previous.sh"},
+	}
 
-	programs = []program{hcpd, hcpctl, fakepve, fakevc, fakehv, consumer, hcpdClock, natsServer, hcpdPrevious, hcpdFirst}
+	programs = []program{hcpd, hcpctl, fakepve, fakevc, fakehv, consumer, hcpdClock, natsServer, hcpdPrevious, hcpdFirst, hcpdSecond}
 )
 
 // buildPrograms brings the programs up to date. The go command links only those that changed.

@@ -84,7 +84,7 @@ func changedSuites() []suite {
 		{
 			Name:     "chaos",
 			Root:     true,
-			Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer, hcpdPrevious, hcpdFirst},
+			Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer, hcpdPrevious, hcpdFirst, hcpdSecond},
 		},
 		{
 			Name:     "libvirt",
@@ -121,7 +121,7 @@ func changedSuites() []suite {
 			Inputs:   []string{"docs/operators/vsphere-account.md"},
 		},
 		{Name: "proxmox", Lane: second, Programs: []program{hcpd, hcpctl, fakepve}, Drivers: []string{"proxmox"}},
-		{Name: "regions", Lane: second, Programs: []program{hcpd, hcpctl, hcpdPrevious}},
+		{Name: "regions", Lane: second, Programs: []program{hcpd, hcpctl, hcpdSecond}},
 		{Name: "extended", Lane: second, Root: true, Programs: []program{hcpd, hcpctl, hcpdClock, natsServer, consumer}},
 		{
 			Name:     "iac",
