@@ -2,8 +2,9 @@ package compat
 
 import (
 	"cmp"
-	"slices"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -11,43 +12,81 @@ func TestHcpctlCommands(t *testing.T) {
 	t.Parallel()
 	current := names{} // The baselines share most commands, and each is looked up once.
 	forEachBaseline(t, func(t *testing.T, dir string) {
-		all := names{}
-		addHcpctlCommands(t, all, nil)
-		writeFile(t, all.String(), dir, "hcpctl.txt")
+		writeFile(t, hcpctlCommands(t).String(), dir, "hcpctl.txt")
 	}, func(t *testing.T, dir string) {
 		// Each recorded spelling is looked up, so a renamed command passes if its old name is an alias.
 		baseline := parseNames(t, readFile(t, dir, "hcpctl.txt"))
 		output(t, command(t, "hcpctl", "help")) // A program that cannot run is one failure, not one per command.
+		var unknown []string
 		for name := range baseline {
-			if _, found := current[name]; found {
-				continue
+			if _, found := current[name]; !found {
+				unknown = append(unknown, name)
 			}
-			args := append([]string{"help"}, strings.Fields(name)[1:]...)
-			if help, err := command(t, "hcpctl", args...).Output(); err == nil {
-				current[name] = hcpctlFlags(string(help))
-			}
+		}
+		for name, help := range askHcpctl(t, "help", unknown) {
+			current[name] = hcpctlFlags(help)
 		}
 		checkNames(t, baseline, current)
 	})
 }
 
-// addHcpctlCommands adds the command at path, its aliases and its subcommands.
-func addHcpctlCommands(t *testing.T, all names, path []string) {
-	help := output(t, command(t, "hcpctl", append([]string{"help"}, path...)...))
-	words := append([]string{"hcpctl"}, path...)
-	all[strings.Join(words, " ")] = hcpctlFlags(help)
-	for _, aliases := range matches(`^Aliases:\n  (.*)`, help) {
-		for alias := range strings.SplitSeq(aliases[1], ", ") {
-			all[strings.Join(words[:len(path)], " ")+" "+alias] = hcpctlFlags(help)
+// askHcpctl runs help or __complete for commands such as "hcpctl vm list", and returns the output of those that succeed.
+// There are about a thousand commands, so it uses every core.
+func askHcpctl(t *testing.T, verb string, commands []string) map[string]string {
+	var (
+		running sync.WaitGroup
+		mu      sync.Mutex
+	)
+	outputs, slots := map[string]string{}, make(chan struct{}, runtime.GOMAXPROCS(0))
+	for _, name := range commands {
+		cmd := command(t, "hcpctl", append([]string{verb}, strings.Fields(name)[1:]...)...)
+		if verb == "__complete" {
+			cmd.Args = append(cmd.Args, "") // This is the word to complete.
+		}
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			if out, err := cmd.Output(); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				outputs[name] = string(out)
+			}
+		})
+	}
+	running.Wait()
+	return outputs
+}
+
+// hcpctlCommands returns every command and its aliases. It reads the tree one level at a time.
+func hcpctlCommands(t *testing.T) names {
+	all := names{}
+	for level := []string{"hcpctl"}; len(level) > 0; {
+		helps := askHcpctl(t, "help", level)
+		var groups []string
+		for name, help := range helps {
+			all[name] = hcpctlFlags(help)
+			parent := name[:strings.LastIndex(name, " ")+1]
+			for _, aliases := range matches(`^Aliases:\n  (.*)`, help) {
+				for alias := range strings.SplitSeq(aliases[1], ", ") {
+					all[parent+alias] = hcpctlFlags(help)
+				}
+			}
+			if strings.Contains(help, name+" COMMAND") {
+				groups = append(groups, name)
+			}
+		}
+		completions := askHcpctl(t, "__complete", groups)
+		if len(helps) != len(level) || len(completions) != len(groups) {
+			t.Fatalf("hcpctl failed to describe one of %q", level)
+		}
+		level = nil
+		for group, children := range completions {
+			for _, child := range matches(`^([\w-]+)\t`, children) {
+				level = append(level, group+" "+child[1])
+			}
 		}
 	}
-	if !strings.Contains(help, strings.Join(words, " ")+" COMMAND") {
-		return
-	}
-	completions := output(t, command(t, "hcpctl", slices.Concat([]string{"__complete"}, path, []string{""})...))
-	for _, child := range matches(`^([\w-]+)\t`, completions) {
-		addHcpctlCommands(t, all, append(slices.Clone(path), child[1]))
-	}
+	return all
 }
 
 // hcpctlFlags lists each flag in a help text as --name=type, and each shorthand as -n=--name.

@@ -13,6 +13,15 @@ import (
 // growingList matches the lists that may gain items, either when hcpd starts or in a later release.
 var growingList = regexp.MustCompile(`(/(audit|history|roles|role-bindings|intervals)(\?.*)?\.items|(/roles|/whoami).*\.actions|\.lines)$`)
 
+// observedKinds have conditions that hcpd derives again when it starts on a copy: from the restore, or from service VMs.
+func observedKinds() []string {
+	return []string{
+		"queue", "topic", "topic-subscription", "database", "database-user", "logical-database", "database-archive",
+		"k8s-cluster", "node-pool", "k8s-archive", "http-load-balancer", "container-environment", "container-service", "function",
+		"http-route", "http-target", "certificate", "cache-policy", "waf-policy", "vpn-gateway", "vpn-peer", "share",
+	}
+}
+
 // ignoredFields returns the fields of a recorded object that are not compared, because they are
 // prose or because opening the store changes them.
 func ignoredFields(object map[string]any) []string {
@@ -22,6 +31,18 @@ func ignoredFields(object map[string]any) []string {
 		return append(ignored, "endpoint", "info", "reachability", "updated_at")
 	case strings.HasPrefix(text(object, "version"), "restic "): // This is the health of a backup target, with the installed restic.
 		return append(ignored, "version")
+	case object["state"] == "healthy" && object["version"] == "simulated": // A simulated provider starts empty, and is filled again.
+		return append(ignored, "since")
+	case object["self_service"] != nil: // A restore turns it off.
+		return append(ignored, "self_service")
+	case object["kind"] == "budget": // The VMs have run for ten more minutes.
+		return append(ignored, "spent", "forecast", "incomplete", "updated_at")
+	case object["kind"] == "alarm": // It is evaluated again, at first without samples.
+		return append(ignored, "phase", "since", "message", "conditions", "updated_at")
+	case slices.Contains(observedKinds(), text(object, "kind")):
+		return append(ignored, "conditions", "updated_at")
+	case object["observed_generation"] != nil: // Observing a resource sets this time too. Its generation shows a change of its fields.
+		return append(ignored, "updated_at")
 	case object["name"] == "unfinished": // hcpd takes up the job of this VM when it starts.
 		return append(ignored, "updated_at")
 	case object["name"] == "start" && object["finished_at"] == nil:
@@ -37,8 +58,9 @@ func differences(path string, want, got any) (found []string) {
 	switch want := want.(type) {
 	case map[string]any:
 		if got, ok := got.(map[string]any); ok {
+			ignored := ignoredFields(want)
 			for _, key := range slices.Sorted(maps.Keys(want)) {
-				if !slices.Contains(ignoredFields(want), key) {
+				if !slices.Contains(ignored, key) {
 					found = append(found, differences(path+"."+key, want[key], got[key])...)
 				}
 			}
@@ -47,9 +69,11 @@ func differences(path string, want, got any) (found []string) {
 	case []any:
 		list, ok := got.([]any)
 		if growingList.MatchString(path) {
-			list = slices.DeleteFunc(slices.Clone(list), func(item any) bool {
-				return !slices.ContainsFunc(want, func(old any) bool { return identity(old) == identity(item) })
-			})
+			recorded := map[string]bool{}
+			for _, item := range want {
+				recorded[identity(item)] = true
+			}
+			list = slices.DeleteFunc(slices.Clone(list), func(item any) bool { return !recorded[identity(item)] })
 		}
 		if ok && len(list) != len(want) {
 			return []string{fmt.Sprintf("%s: recorded %d items, got %d", path, len(want), len(list))}

@@ -33,14 +33,15 @@ func collections(t *testing.T, baseline string) (paths []string) {
 	return paths
 }
 
-// checkCoverage fails if a recorded store lacks a kind of its release, or has an empty collection.
-func checkCoverage(t *testing.T, baseline string, r recording) {
-	paths := collections(t, baseline)
+// checkCoverage fails if a recorded store lacks a kind of its release, or has nothing in one of the collections at paths.
+func checkCoverage(t *testing.T, paths []string, r recording) {
 	if len(paths) == 0 || len(r.Kinds) == 0 {
 		t.Fatalf("the baseline has %d collections and %d kinds", len(paths), len(r.Kinds))
 	}
 	for _, plural := range r.Kinds {
-		paths = append(paths, project+"/"+plural)
+		if !slices.Contains(paths, "/v1/ops/"+plural) { // Otherwise it may be a kind of operators, and is checked there.
+			paths = append(paths, project+"/"+plural)
+		}
 	}
 	slices.Sort(paths)
 	for _, path := range slices.Compact(append(paths, "/v1/ops/usage/intervals")) {

@@ -26,6 +26,7 @@ func (s *site) populateProviders() {
 	s.call(providers, `{"name": "sdn", "driver": "sim-network", "options": {"mtu": "1400"}}`)
 	s.call(providers, `{"name": "dns", "driver": "sim-dns"}`)
 	s.call(providers, `{"name": "s3", "driver": "sim-object-storage", "endpoint": "https://s3.invalid"}`)
+	s.call(providers, `{"name": "nfs", "driver": "sim-file-storage"}`)
 	s.call("POST /v1/ops/ip-pools", `{"name": "public", "cidr": "203.0.113.0/24", "gateway": "203.0.113.1",
 		"range": "203.0.113.10-203.0.113.250"}`)
 }
@@ -53,6 +54,22 @@ func (s *site) populateNetworking() {
 	s.create("dns-records", `{"name": "note", "zone": "shop", "host": "note", "type": "TXT", "values": ["hello"], "ttl": 60}`)
 }
 
+func (s *site) populateRouting() {
+	s.create("virtual-ips", `{"name": "router", "subnet": "front", "vms": ["app"]}`)
+	s.create("routes", `{"name": "office", "vpc": "site", "destination": "192.168.0.0/16", "next_hop": "app"}`)
+	s.create("vpcs", `{"name": "tools", "cidr": "10.1.0.0/16"}`)
+	s.create("vpc-peerings", `{"name": "tools", "vpc": "site", "peer_vpc": "tools"}`)
+	s.create("private-zones", `{"name": "site", "vpc": "site", "domain": "site.internal"}`)
+	s.create("private-records", `{"name": "db", "zone": "site", "host": "db", "addresses": ["10.0.1.20"]}`)
+}
+
+func (s *site) populateCosts() {
+	s.call("POST /v1/ops/price-lists", `{"name": "standard", "currency": "EUR", "valid_from": "2026-01-01",
+		"prices": [{"meter": "vcpus", "per": "hour", "price": "0.01"}]}`)
+	s.create("budgets", `{"name": "monthly", "amount": "500", "thresholds": ["80", "100"]}`)
+	s.create("alarms", `{"name": "busy", "metric": "cpu_percent", "above": 90, "for": "1h", "selector": {"tier": "app"}}`)
+}
+
 func (s *site) populateStorage() {
 	s.create("buckets", `{"name": "assets", "quota_gib": 5, "versioning": true, "access": "public-read"}`)
 	s.create("storage-keys", `{"name": "uploader"}`)
@@ -73,6 +90,8 @@ func (s *site) populateEvents() {
 	s.call("POST "+subscription+"/rotate-secret", `{"grace_seconds": 3600}`)
 	s.call("POST "+subscription+"/test", "")
 	s.await(subscription+"/deliveries", "items.0.state", "succeeded")
+	s.call("POST /v1/ops/operator-subscriptions", fmt.Sprintf(`{"name": "expiry", "target": %q, "event_types": ["vm.expired"]}`,
+		receiver.URL))
 	// No VM expires, so whoever opens the store sends nothing to the receiver's former port.
 }
 

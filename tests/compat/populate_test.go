@@ -31,10 +31,17 @@ func (s *site) populate(r *recording) {
 	s.populateHosts()
 	s.populateProviders()
 	s.populateNetworking()
+	s.populateRouting()
 	s.populateStorage()
 	s.populateBackups()
 	s.populateEvents()
+	s.populateAccess()
+	s.populateCosts()
+	s.populateKeys(&r.Keys)
+	s.populateSecrets()
+	s.populateManagedServices()
 	s.populateVMs(r)
+	r.Messages = s.populateMessages()
 
 	// This job has cloned its VM and cannot power it on. The freeze holds it until a check lifts it.
 	must(s.t, s.sim.Fail(s.t.Context(), simapi.OpPowerOn, "503", simapi.Forever))
@@ -71,7 +78,7 @@ func (s *site) populateTenancy(r *recording) {
 	shop := text(s.call("POST /v1/ops/projects", `{"name": "shop", "org": "acme"}`), "id")
 	s.call("PATCH /v1/ops/projects/"+shop, `{"bin_hours": 72}`)
 	s.call("PUT /v1/ops/quotas/org/"+org, `{"limits": {"vcpus": 100}}`)
-	s.call("PUT /v1/ops/quotas/project/"+shop, `{"limits": {"vms": 50, "storage_gib": 500, "snapshots": 10}}`)
+	s.call("PUT /v1/ops/quotas/project/"+shop, `{"limits": {"vms": 50, "storage_gib": 1000, "snapshots": 10}}`)
 	s.call("POST /v1/ops/policies", `{"name": "no-test", "actions": ["vm.create"], "deny": "vm.name == 'test'", "message": "reserved name"}`)
 	s.call("POST /v1/ops/policies", `{"name": "count-stops", "actions": ["vm.stop"], "deny": "true", "mode": "dry_run"}`)
 
@@ -88,6 +95,15 @@ func (s *site) populateTenancy(r *recording) {
 	s.call("POST /v1/sign-out", "")
 	s.signIn(r.AccessKey)
 	r.TenantToken, r.OpsToken = s.tenantToken, s.opsToken
+}
+
+// populateAccess stores what a project's owner manages: a service account, and its role on one VM.
+func (s *site) populateAccess() {
+	s.call("PUT /v1/ops/self-service", `{"enabled": true}`)
+	account := s.call("POST "+project+"/service-accounts", `{"name": "restarter"}`)
+	s.call("POST "+project+"/service-accounts/"+text(account, "id")+"/keys", `{"days": 30}`)
+	s.call("POST "+project+"/members", fmt.Sprintf(`{"subject": %q, "role": "project-operator", "resource": "vm/app"}`,
+		text(account, "subject")))
 }
 
 func (s *site) signIn(accessKey string) {

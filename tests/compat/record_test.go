@@ -21,6 +21,9 @@ type recording struct {
 	Replay              any            // response to a repeated createWeb
 	Responses           map[string]any // by API path
 	Kinds               []string       // collections of the kinds in GET /v1/kinds
+
+	Keys     keyMaterial
+	Messages map[string][]any // those that wait, by queue
 }
 
 // recordStore populates a store and writes it to ENGINE.zip with its backup, its key, the state of
@@ -28,12 +31,14 @@ type recording struct {
 func recordStore(t *testing.T, program, engine, target string) {
 	s := newSite(t, program, t.TempDir(), engine, recordedAt)
 	stopSim := s.startSim()
+	s.simulateServices()
 
 	// Leaving observe mode once is the only way to store the record of that decision.
 	s.startServer()()
 	output(t, s.hcpd("restore"))
 	stopServer := s.startServer()
 	s.call("POST /v1/ops/system/resume", `{"reason": "new store"}`)
+	s.removeSamples()
 
 	var r recording
 	s.populate(&r)
@@ -100,6 +105,7 @@ func (s *site) readAll(r *recording, collections []string) map[string]any {
 		"/v1/ops/ip-pools":         {"/v1/ops/ip-pools/*/addresses"},
 		project + "/subscriptions": {project + "/subscriptions/*/secret", project + "/subscriptions/*/deliveries"},
 		project + "/vms":           {project + "/vms/*/snapshots", project + "/vms/*/volumes"},
+		project + "/keys":          {keys + "*/versions"},
 	} {
 		for _, item := range items(read(list)) {
 			for _, path := range perItem {
@@ -116,7 +122,7 @@ func (s *site) readAll(r *recording, collections []string) map[string]any {
 	for _, path := range []string{"system/data-keys", "hosts", "usage/intervals" + fullPage, "history" + fullPage, "audit" + fullPage} {
 		read("/v1/ops/" + path)
 	}
-	for _, path := range []string{"quota", "graph", "backup-key"} {
+	for _, path := range []string{"quota", "graph", "backup-key", "deleted-keys", "deleted-secrets"} {
 		read(project + "/" + path)
 	}
 	read("/v1/whoami")

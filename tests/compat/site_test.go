@@ -73,7 +73,7 @@ func (s *site) hcpd(args ...string) *exec.Cmd {
 		cmd.Args = append(cmd.Args, "--store", s.store)
 	}
 	cmd.Dir = s.dir // See targetFolder.
-	cmd.Env = append(harness.CleanEnv(), "CLOCK_ERROR="+s.clock, "HCP_NOTIFY__ALLOWED_NETWORKS=127.0.0.1")
+	cmd.Env = append(harness.CleanEnv(), "CLOCK_ERROR="+s.clock, "HCP_NOTIFY__ALLOWED_NETWORKS=127.0.0.1", "HCP_AGENTS__LISTEN=127.0.0.1:0")
 	return cmd
 }
 
@@ -171,6 +171,9 @@ func (s *site) await(resource, path, want string) {
 	s.t.Helper()
 	harness.Eventually(s.t, timeout, fmt.Sprintf("%s of %s is %s", path, resource, want), func() string {
 		if got := s.call("GET "+resource, ""); text(got, path) != want {
+			if text(got, path) == "failed" {
+				s.t.Fatalf("%s has failed: %v", resource, got)
+			}
 			return fmt.Sprint(got)
 		}
 		return ""

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lotuscloud/hcp/tests/harness"
 )
 
 func TestStores(t *testing.T) {
@@ -19,6 +21,7 @@ func TestStores(t *testing.T) {
 		recordStore(t, program, "sqlite", dir)
 		recordStore(t, program, "postgres", dir)
 	}, func(t *testing.T, baseline string) {
+		paths := collections(t, baseline)
 		for _, c := range []struct {
 			name, from, to string
 			backup         bool
@@ -45,12 +48,23 @@ func TestStores(t *testing.T) {
 				s.checkAccess(r)
 				s.checkWrites(r)
 				if filepath.Base(baseline) != firstRelease {
-					checkCoverage(t, baseline, r)
+					checkCoverage(t, slices.Clone(paths), r)
 					s.checkKinds(r)
 					s.checkResourceWrites()
 					if c.repository {
 						s.checkRepository()
 					}
+				}
+				if slices.Contains(r.Kinds, "keys") {
+					s.checkKeys(r.Keys)
+					s.checkSecrets()
+				}
+				if slices.Contains(r.Kinds, "queues") {
+					// A backup has no messages, so they remain only where it is restored beside their file.
+					if !c.backup || c.to == "sqlite" {
+						s.checkMessages(r.Messages)
+					}
+					s.checkTopic()
 				}
 				s.checkQuota()
 				s.checkAuditChain()
@@ -86,11 +100,35 @@ func (s *site) checkResponses(r recording) {
 	if len(r.Responses) == 0 {
 		s.t.Fatal("the baseline has no responses")
 	}
-	for _, path := range slices.Sorted(maps.Keys(r.Responses)) {
-		for _, difference := range differences(path, r.Responses[path], s.call("GET "+path, "")) {
-			s.t.Error(difference)
+	// Managed services and providers need a moment to notice that the hypervisor is back, so a path is read until it matches.
+	pending := maps.Clone(r.Responses)
+	harness.Eventually(s.t, timeout, "the API returns what the release returned", func() string {
+		var found []string
+		for _, path := range slices.Sorted(maps.Keys(pending)) {
+			different := differences(path, pending[path], s.readPages(path))
+			if len(different) == 0 {
+				delete(pending, path)
+			}
+			found = append(found, different...)
 		}
+		return strings.Join(found, "\n")
+	})
+}
+
+// readPages returns a response. If a list has outgrown its page since the recording, it has the items of all pages.
+func (s *site) readPages(path string) any {
+	page := s.call("GET "+path, "")
+	all := items(page)
+	for strings.HasSuffix(path, fullPage) {
+		token, _ := field(page, "next_page_token").(string)
+		if token == "" {
+			page.(map[string]any)["items"] = all
+			break
+		}
+		page = s.call("GET "+path+"&page_token="+url.QueryEscape(token), "")
+		all = append(all, items(page)...)
 	}
+	return page
 }
 
 func (s *site) checkAccess(r recording) {
