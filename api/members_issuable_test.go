@@ -72,3 +72,15 @@ func TestAnOwnerWhoCannotSignInIsNotTheLastOwner(t *testing.T) {
 	w.expectStatus(200, "PUT", "/v1/ops/groups/night", w.ops, v1.PutGroup{Members: []string{"carl", "corp:carl"}})
 	w.expectStatus(204, "DELETE", alice, w.token, nil)
 }
+
+// UI6: disabling a user without the provider's prefix succeeded, and locked nobody out.
+func TestARevocationThatWouldReachNobodyIsRefused(t *testing.T) {
+	t.Parallel()
+	w := worldWithProviders(t, "corp")
+	for _, change := range []string{"disabled", "sign_out"} {
+		body := map[string]any{"subject": "bob", change: true, "reason": "left"}
+		w.expectRefusal("unknown_provider", "/subject", "POST", "/v1/ops/users", w.ops, body)
+		body["subject"] = "corp:bob"
+		w.expectStatus(200, "POST", "/v1/ops/users", w.ops, body)
+	}
+}

@@ -85,7 +85,7 @@ func (s *site) populateTenancy(r *recording) {
 	s.call("PUT /v1/ops/roles/lister", `{"scope": "tenant", "actions": ["vm.list"]}`)
 	s.call("PUT /v1/ops/groups/support", `{"members": ["corp:ann@example.com"]}`)
 	s.call("POST /v1/ops/role-bindings", `{"subject": "group:support", "role": "lister", "org": "acme", "hours": 48}`)
-	s.call("POST /v1/ops/users", `{"subject": "bob@example.com", "disabled": true, "reason": "left"}`)
+	s.call("POST /v1/ops/users", `{"subject": "corp:bob@example.com", "disabled": true, "reason": "left"}`)
 
 	account := s.call("POST /v1/ops/service-accounts", `{"name": "deploy", "scope": "tenant"}`)
 	s.call("POST /v1/ops/role-bindings", fmt.Sprintf(`{"subject": %q, "role": "project-owner", "project": "shop"}`, text(account, "subject")))

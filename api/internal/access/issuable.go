@@ -66,6 +66,15 @@ func checkIssuable(s *rest.Server, c *rest.Call, subject, pointer string) error 
 	return inField(refusal.WithHint(hint), pointer)
 }
 
+// checkRevocable refuses a revocation that would lock nobody out. A user whom HCP knows may be of a former provider.
+func checkRevocable(s *rest.Server, c *rest.Call, subject string) error {
+	_, err := s.Store.GetRecord(c.Ctx, persistence.RecordSubject, subject)
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return checkIssuable(s, c, subject, "/subject")
+	}
+	return err
+}
+
 // checkNewMembers checks the members that a group does not have yet, so that one from the past blocks no change.
 func checkNewMembers(s *rest.Server, c *rest.Call, stored persistence.Record, members []string) error {
 	var old hcp.Group

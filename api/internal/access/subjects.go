@@ -128,6 +128,11 @@ func updateUser(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "own_access",
 			"you cannot disable your own account").WithHint("log out, or ask another operator")
 	}
+	if in.SignOut || in.Disabled != nil && *in.Disabled {
+		if err := checkRevocable(s, c, name); err != nil {
+			return rest.Answer{}, err
+		}
+	}
 	change := changeSubject
 	if in.Local {
 		change = changeLocally
