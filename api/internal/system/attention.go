@@ -117,10 +117,6 @@ func (sys *system) clusterTrouble() (list []v1.Attention) {
 			about.Severity, about.Reason = v1.HealthWarning, "hosts_unreachable"
 			about.Message = fmt.Sprintf("cannot reach %s in cluster %s", strings.Join(r.Unreached, ", "), c.Name)
 			about.Hint, about.Count = "check those hosts", len(r.Unreached)
-			if len(c.RemovedHosts) > 0 {
-				about.Hint += fmt.Sprintf("; the cluster no longer has %s, so add it again, or delete the VMs that were on it "+
-					"(hcpctl vm list --state unknown --cluster %s)", strings.Join(c.RemovedHosts, ", "), c.Name)
-			}
 		default:
 			continue
 		}

@@ -2,6 +2,7 @@ package system
 
 import (
 	"fmt"
+	"strings"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -19,6 +20,16 @@ func haltedVMs(c hcp.Cluster) (list []v1.Attention) {
 		}
 		list = append(list, v1.Attention{Severity: v1.HealthWarning, Reason: reason, Subject: string(vms.First), Message: message, Hint: hint,
 			Count: vms.Count})
+	}
+	if len(c.RemovedHosts) > 0 {
+		list = append(list, v1.Attention{
+			Severity: v1.HealthWarning,
+			Reason:   "hosts_removed",
+			Subject:  c.Name,
+			Message:  fmt.Sprintf("cluster %s no longer has %s, where VMs were last seen", c.Name, strings.Join(c.RemovedHosts, ", ")),
+			Hint:     "add the hosts again, or delete their VMs; list them with hcpctl vm list --state unknown --cluster " + string(c.ID),
+			Count:    len(c.RemovedHosts),
+		})
 	}
 	add(c.Missing, "vms_missing", "missing on the hypervisor",
 		"list them with hcpctl vm list --state unknown --cluster "+string(c.ID)+", then restore each on the hypervisor, rebind it or delete it")
