@@ -152,7 +152,7 @@ class VM(Reconciler):
     def change_nics(self, vm: Json) -> list[Step]:
         """Adds NICs before it removes any, because a VM must always have one."""
         nics = {nic["network"]: nic for nic in self.with_subnet_names(vm) if nic.get("network")}
-        subnets = {nic["subnet"]: name for name, nic in nics.items() if nic.get("subnet")}
+        subnets: dict[str, str] = {nic["subnet"]: name for name, nic in nics.items() if nic.get("subnet")}
 
         def name_of(ref: str) -> str:
             return subnets.get(id_in(ref), ref)

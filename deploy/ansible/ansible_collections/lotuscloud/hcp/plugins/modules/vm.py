@@ -80,7 +80,7 @@ options:
     description: Whether HCP refuses to delete the VM. Turn it off in a task of its own before C(state=absent).
     type: bool
   auto_restart:
-    description: Whether HCP restarts the VM after a reboot of its host. It is on for a new VM by default.
+    description: Whether HCP restarts the VM after a crash or a host reboot. It is on for a new VM by default.
     type: bool
   expires_at:
     description: When HCP stops the VM, as an RFC 3339 time, a date or C(never). HCP deletes the VM 24 hours later.
