@@ -34,6 +34,7 @@ type (
 	AuditRow            = hcp.AuditRow
 	AuditSeal           = hcp.AuditSeal
 	AuditVerifier       = hcp.AuditVerifier
+	AwaitedJob          = hcp.AwaitedJob
 	Backup              = hcp.Backup
 	BackupComparison    = hcp.BackupComparison
 	BackupDisk          = hcp.BackupDisk
@@ -163,6 +164,7 @@ type (
 	NICState            = hcp.NICState
 	NICView             = hcp.NICView
 	Network             = hcp.Network
+	NetworkGaps         = hcp.NetworkGaps
 	NetworkID           = hcp.NetworkID
 	NodeFormats         = hcp.NodeFormats
 	OSKind              = hcp.OSKind
@@ -396,6 +398,8 @@ const (
 	CodeUnavailable             = hcp.CodeUnavailable
 	CodeUnsupportedMediaType    = hcp.CodeUnsupportedMediaType
 	CodeVerificationFailed      = hcp.CodeVerificationFailed
+	ConditionCrashed            = hcp.ConditionCrashed
+	ConditionHAError            = hcp.ConditionHAError
 	ConditionIOError            = hcp.ConditionIOError
 	ConditionRestoreIncomplete  = hcp.ConditionRestoreIncomplete
 	ConsistencyCrash            = hcp.ConsistencyCrash
@@ -545,6 +549,7 @@ const (
 	FreezeProject               = hcp.FreezeProject
 	FreezeVerb                  = hcp.FreezeVerb
 	GroupPrefix                 = hcp.GroupPrefix
+	HAErrorRemedy               = hcp.HAErrorRemedy
 	HoldBreaker                 = hcp.HoldBreaker
 	HoldCap                     = hcp.HoldCap
 	HoldFreeze                  = hcp.HoldFreeze
@@ -612,6 +617,7 @@ const (
 	JobStop                     = hcp.JobStop
 	JobSucceeded                = hcp.JobSucceeded
 	JobSuspend                  = hcp.JobSuspend
+	JobTriggerCrash             = hcp.JobTriggerCrash
 	JobTriggerDeleted           = hcp.JobTriggerDeleted
 	JobTriggerHostReboot        = hcp.JobTriggerHostReboot
 	JobTriggerLateEffect        = hcp.JobTriggerLateEffect
@@ -680,6 +686,7 @@ const (
 	NoRefusalSeen               = hcp.NoRefusalSeen
 	NoStorageClass              = hcp.NoStorageClass
 	NoteForcedOff               = hcp.NoteForcedOff
+	NoteNotNeeded               = hcp.NoteNotNeeded
 	NoteUnconfirmed             = hcp.NoteUnconfirmed
 	OSLinux                     = hcp.OSLinux
 	OSWindows                   = hcp.OSWindows
@@ -932,6 +939,10 @@ func Errorf(code Code, reason, format string, args ...any) *Error {
 func ExplainEnded(j Job, known Known) Explanation { return hcp.ExplainEnded(j, known) }
 
 func ExplainQueued(j Job, of Explanation) Explanation { return hcp.ExplainQueued(j, of) }
+
+func FindNetworkGaps(networksByHost map[string][]string) NetworkGaps {
+	return hcp.FindNetworkGaps(networksByHost)
+}
 
 func FirewallOff() *Error { return hcp.FirewallOff() }
 

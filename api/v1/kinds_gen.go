@@ -848,7 +848,7 @@ type UpdateVaultKey struct {
 // Secret is a secret. A secret keeps the versions of a password, a token or a small file.
 type Secret struct {
 	hcp.ResourceView
-	// How many versions remain after a new one has been added. The oldest are destroyed. Defaults to 100.
+	// How many versions remain after a new one has been added. The oldest are destroyed, unless the secret has deletion protection. Defaults to 100.
 	KeepVersions int64 `json:"keep_versions,omitempty"`
 	// Only a put with if_version can add a version.
 	CasRequired bool `json:"cas_required,omitempty"`
@@ -871,7 +871,7 @@ type CreateSecret struct {
 	Value string `json:"value,omitempty"`
 	// The value in base64, for one that is not UTF-8.
 	ValueBase64 string `json:"value_base64,omitempty"`
-	// How many versions remain after a new one has been added. The oldest are destroyed. Defaults to 100.
+	// How many versions remain after a new one has been added. The oldest are destroyed, unless the secret has deletion protection. Defaults to 100.
 	KeepVersions int64 `json:"keep_versions,omitempty"`
 	// Only a put with if_version can add a version.
 	CasRequired bool `json:"cas_required,omitempty"`
@@ -890,7 +890,7 @@ type UpdateSecret struct {
 	Value *string `json:"value,omitempty"`
 	// The value in base64, for one that is not UTF-8.
 	ValueBase64 *string `json:"value_base64,omitempty"`
-	// How many versions remain after a new one has been added. The oldest are destroyed. Defaults to 100.
+	// How many versions remain after a new one has been added. The oldest are destroyed, unless the secret has deletion protection. Defaults to 100.
 	KeepVersions *int64 `json:"keep_versions,omitempty"`
 	// Only a put with if_version can add a version.
 	CasRequired *bool `json:"cas_required,omitempty"`
@@ -2733,7 +2733,7 @@ type Queue struct {
 	DelaySeconds int64 `json:"delay_seconds,omitempty"`
 	// How long a receive waits for a message, unless it sets its own time.
 	WaitSeconds int64 `json:"wait_seconds,omitempty"`
-	// Older messages are deleted. Defaults to four days.
+	// How long a message is kept after its delay has ended. Defaults to four days.
 	RetentionSeconds int64 `json:"retention_seconds,omitempty"`
 	// The space for messages, which counts toward the quota. A full queue refuses sends. Defaults to 2048.
 	MaxSizeMiB int64 `json:"max_size_mib,omitempty"`
@@ -2760,7 +2760,7 @@ type CreateQueue struct {
 	DelaySeconds int64 `json:"delay_seconds,omitempty"`
 	// How long a receive waits for a message, unless it sets its own time.
 	WaitSeconds int64 `json:"wait_seconds,omitempty"`
-	// Older messages are deleted. Defaults to four days.
+	// How long a message is kept after its delay has ended. Defaults to four days.
 	RetentionSeconds int64 `json:"retention_seconds,omitempty"`
 	// The space for messages, which counts toward the quota. A full queue refuses sends. Defaults to 2048.
 	MaxSizeMiB int64 `json:"max_size_mib,omitempty"`
@@ -2785,7 +2785,7 @@ type UpdateQueue struct {
 	DelaySeconds *int64 `json:"delay_seconds,omitempty"`
 	// How long a receive waits for a message, unless it sets its own time.
 	WaitSeconds *int64 `json:"wait_seconds,omitempty"`
-	// Older messages are deleted. Defaults to four days.
+	// How long a message is kept after its delay has ended. Defaults to four days.
 	RetentionSeconds *int64 `json:"retention_seconds,omitempty"`
 	// The space for messages, which counts toward the quota. A full queue refuses sends. Defaults to 2048.
 	MaxSizeMiB *int64 `json:"max_size_mib,omitempty"`
@@ -2809,7 +2809,7 @@ type QueueStats struct {
 	Delayed int64 `json:"delayed,omitempty"`
 	// What they count toward max_size_mib.
 	SizeBytes int64 `json:"size_bytes,omitempty"`
-	// How long the oldest has been here.
+	// How long the oldest has been here. Once it has been received, its delay does not count.
 	AgeSeconds int64 `json:"age_seconds,omitempty"`
 	// How many have been deleted because their retention had ended.
 	Expired int64 `json:"expired,omitempty"`
@@ -2921,7 +2921,7 @@ type TopicSubscriptionStats struct {
 	Delayed int64 `json:"delayed,omitempty"`
 	// What they count toward max_size_mib.
 	SizeBytes int64 `json:"size_bytes,omitempty"`
-	// How long the oldest has been here.
+	// How long the oldest has been here. Once it has been received, its delay does not count.
 	AgeSeconds int64 `json:"age_seconds,omitempty"`
 	// How many have been deleted because their retention had ended.
 	Expired int64 `json:"expired,omitempty"`
