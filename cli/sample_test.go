@@ -124,6 +124,7 @@ func (s *sampleServer) find(method, path string) (best *command.APIOperation) {
 
 // absent are fields that tell of trouble, of more to come, or of an earlier version.
 var absent = []string{"next_page_token", "error", "failure", "denied", "unreached", "unchecked", "uncompared", "drift", "blockers", "move",
+	"missing_on",
 	"version_ref"}
 
 // endings are words that let a command end well.

@@ -44,4 +44,6 @@ func TestAVerificationStopsWritingWhenItCannotRemoveItsVM(t *testing.T) {
 	if creates, err := w.Sim.Count(t.Context(), simapi.OpClone); err != nil || creates.Effects != 1 {
 		t.Errorf("the creates are %+v (%v)", creates, err)
 	}
+	ok(t, w.Sim.Clear(t.Context()))
+	awaitVerification(t, w, job, hcp.JobFailed)
 }

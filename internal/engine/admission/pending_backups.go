@@ -2,13 +2,12 @@ package admission
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
-	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -61,23 +60,18 @@ func (s *Service) pendingBackup(ctx context.Context, a *Attempt, id hcp.VMID) (*
 		}
 		k = &found
 	}
-	resources := persistence.ResourcesOf(s.Store)
 	isCreating := filter.Test{Field: "state", Kind: filter.Word, Op: filter.Is, Text: string(hcp.ResourceCreating)}
 	unfinished := persistence.ResourceFilter{Project: k.VM.Project, Kind: catalog.KindBackup, Where: isCreating}
-	backups, err := resources.ListResources(ctx, unfinished)
+	backups, err := kind.List[struct{}, struct{ Private catalog.StoredBackup }](ctx, s.Store, unfinished)
 	if err != nil {
 		return nil, err
 	}
 	for _, backup := range backups {
-		isOurs, err := willRead(backup, k.VM)
-		if err != nil {
-			return nil, err
-		}
-		if !isOurs {
+		if !willRead(backup.Status.Private, k.VM) {
 			continue
 		}
-		st, err := resources.LoadResource(ctx, backup.ID)
-		if err != nil {
+		st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, backup.ID)
+		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			return nil, err
 		}
 		if len(st.Jobs) > 0 && !hasAskedVM(st.Jobs[0]) {
@@ -88,15 +82,10 @@ func (s *Service) pendingBackup(ctx context.Context, a *Attempt, id hcp.VMID) (*
 }
 
 // willRead reports whether a backup lacks a disk of the VM.
-func willRead(backup resource.Resource, vm hcp.VM) (bool, error) {
-	var status struct{ Private catalog.StoredBackup }
-	if err := json.Unmarshal(backup.Status, &status); err != nil {
-		return false, err
-	}
-	b := status.Private
+func willRead(b catalog.StoredBackup, vm hcp.VM) bool {
 	return slices.ContainsFunc(b.Disks, func(disk hcp.BackupDisk) bool {
 		return disk.Snapshot == "" && (b.VM != nil && b.VM.ID == vm.ID || vm.VolumeAt(disk.Volume) >= 0)
-	}), nil
+	})
 }
 
 // hasAskedVM also holds for a job that is ending, and will not ask.

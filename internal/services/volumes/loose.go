@@ -2,9 +2,9 @@ package volumes
 
 import (
 	"context"
-	"encoding/json"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -18,45 +18,37 @@ type Loose struct {
 // ListLoose returns those of all projects in a cluster.
 func ListLoose(ctx context.Context, store persistence.Store, cluster hcp.ClusterID) ([]Loose, error) {
 	var all []Loose
-	for _, kind := range []string{KindVolume, KindSnapshot} {
-		filter := persistence.ResourceFilter{AllProjects: true, Kind: kind, Page: persistence.Page{Limit: persistence.MaxLimit}}
-		for {
-			page, err := persistence.ResourcesOf(store).ListResources(ctx, filter)
+	for _, name := range []string{KindVolume, KindSnapshot} { // Both have the same status.
+		found, err := kind.List[struct{}, Status](ctx, store, persistence.ResourceFilter{AllProjects: true, Kind: name})
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range found {
+			one := Loose{Meta: o.Meta, Disk: o.Status.Private}
+			if one.Disk.Cluster != cluster {
+				continue
+			}
+			isLoose, err := one.locate(ctx, store)
 			if err != nil {
 				return nil, err
 			}
-			for _, r := range page {
-				one, isLoose, err := asLoose(ctx, store, r, cluster)
-				if err != nil {
-					return nil, err
-				}
-				if isLoose {
-					all = append(all, one)
-				}
+			if isLoose {
+				all = append(all, one)
 			}
-			if len(page) < persistence.MaxLimit {
-				break
-			}
-			last := page[len(page)-1]
-			filter.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: last.ID}
 		}
 	}
 	return all, nil
 }
 
-func asLoose(ctx context.Context, store persistence.Store, r resource.Resource, cluster hcp.ClusterID) (_ Loose, isLoose bool, _ error) {
-	var status Status // A snapshot's has the same field.
-	if err := json.Unmarshal(r.Status, &status); err != nil || status.Private.Cluster != cluster {
-		return Loose{}, false, err
+// locate reads where a volume is now, unless a VM has it.
+func (l *Loose) locate(ctx context.Context, store persistence.Store) (isLoose bool, _ error) {
+	if l.Kind == KindSnapshot {
+		return true, nil
 	}
-	one := Loose{Meta: r.Meta, Disk: status.Private}
-	if r.Kind == KindSnapshot {
-		return one, true, nil
-	}
-	holder, err := holderOf(ctx, store, r.Project, hcp.VolumeID(r.ID))
+	holder, err := holderOf(ctx, store, l.Project, hcp.VolumeID(l.ID))
 	if err != nil || holder != nil {
-		return Loose{}, false, err
+		return false, err
 	}
-	err = one.Disk.readLocation(ctx, store, r.ID)
-	return one, !one.Disk.IsMissing, err
+	err = l.Disk.readLocation(ctx, store, l.ID)
+	return !l.Disk.IsMissing, err
 }
