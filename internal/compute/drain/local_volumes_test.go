@@ -24,7 +24,8 @@ func (f *withVolumes) add(t *testing.T, kind, name string, cluster hcp.ClusterID
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.stored = append(f.stored, resource.Resource{Meta: resource.Meta{ID: name, Name: name, Kind: kind, Project: "shop"}, Status: status})
+	meta := resource.Meta{ID: name, Name: name, Kind: kind, Project: "shop"}
+	f.stored = append(f.stored, resource.Resource{Meta: meta, Spec: []byte("{}"), Status: status})
 }
 
 func (f *withVolumes) LoadCluster(ctx context.Context, id string) (persistence.ClusterState, error) {
