@@ -1,13 +1,16 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers/proxmox/proxmoxtest"
@@ -181,18 +184,29 @@ func refuseUnenforceable(w firewallWorld) {
 	w.refuses(w.postVM("mixed", jsonMap{"networks": refList("db", "front")}), "network", "other networks")
 }
 
+// PV5: the repair left no trace.
 func repairFirewall(w firewallWorld) {
-	control(w.t, w.World, "edit_firewall", jsonMap{"vmid": w.vmid("db-1"), "options": jsonMap{"enable": "0"},
-		"rules": []jsonMap{{"type": "in", "action": "ACCEPT", "enable": "1"}}})
-	harness.Eventually(w.t, time.Minute, "the drift is repaired", func() string { return w.differs("db-1", fromWeb("")) })
-	// PV5: the repair left no trace.
-	harness.Eventually(w.t, time.Minute, "the repair is reported", func() string {
-		events := string(w.Ops.Get("/v1/ops/events?type=" + string(hcp.EventDriftRepaired)).Body)
-		if strings.Count(events, `"field":"firewall"`) != 1 || !strings.Contains(events, "PUT options enable=1") {
-			return events
-		}
-		return ""
+	operator, err := client.New(w.Ready.URL, w.Ready.OpsToken)
+	ok(w.t, err)
+	open := sync.OnceFunc(func() {
+		control(w.t, w.World, "edit_firewall", jsonMap{"vmid": w.vmid("db-1"), "options": jsonMap{"enable": "0"},
+			"rules": []jsonMap{{"type": "in", "action": "ACCEPT", "enable": "1"}}})
 	})
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	defer cancel()
+	repairs := client.WatchEvents{Types: []hcp.EventType{hcp.EventDriftRepaired}, Heard: func(error) { open() }}
+	var reported string
+	err = operator.Ops().WatchEvents(ctx, repairs, func(r client.Received) error {
+		if data := r.Event.Data; data.Name == "db-1" && data.Drift != nil {
+			reported = data.Drift.Observed
+			cancel()
+		}
+		return nil
+	})
+	if !strings.Contains(reported, "PUT options enable=1") {
+		w.t.Errorf("the repair was reported as %q (%v)", reported, err)
+	}
+	harness.Eventually(w.t, time.Minute, "the drift is repaired", func() string { return w.differs("db-1", fromWeb("")) })
 }
 
 func turnFirewallOff(w firewallWorld) {
