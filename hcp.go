@@ -23,6 +23,7 @@ type (
 	AffectedVolume      = hcp.AffectedVolume
 	Aim                 = hcp.Aim
 	Answer              = hcp.Answer
+	Assessment          = hcp.Assessment
 	Audience            = hcp.Audience
 	AuditCut            = hcp.AuditCut
 	AuditFault          = hcp.AuditFault
@@ -113,6 +114,7 @@ type (
 	GroupMember         = hcp.GroupMember
 	GroupPin            = hcp.GroupPin
 	GroupRule           = hcp.GroupRule
+	Health              = hcp.Health
 	HeldBy              = hcp.HeldBy
 	HoldKind            = hcp.HoldKind
 	Host                = hcp.Host
@@ -399,9 +401,12 @@ const (
 	CodeUnsupportedMediaType    = hcp.CodeUnsupportedMediaType
 	CodeVerificationFailed      = hcp.CodeVerificationFailed
 	ConditionCrashed            = hcp.ConditionCrashed
+	ConditionDependencyFailing  = hcp.ConditionDependencyFailing
 	ConditionHAError            = hcp.ConditionHAError
 	ConditionIOError            = hcp.ConditionIOError
+	ConditionNotEvaluated       = hcp.ConditionNotEvaluated
 	ConditionRestoreIncomplete  = hcp.ConditionRestoreIncomplete
+	ConditionUnobserved         = hcp.ConditionUnobserved
 	ConsistencyCrash            = hcp.ConsistencyCrash
 	ConsistencyOffline          = hcp.ConsistencyOffline
 	ConsistencyQuiesced         = hcp.ConsistencyQuiesced
@@ -448,6 +453,7 @@ const (
 	EventClusterUp              = hcp.EventClusterUp
 	EventCustom                 = hcp.EventCustom
 	EventDriftRepaired          = hcp.EventDriftRepaired
+	EventHealthChanged          = hcp.EventHealthChanged
 	EventHostCordoned           = hcp.EventHostCordoned
 	EventHostUncordoned         = hcp.EventHostUncordoned
 	EventJobAbandoned           = hcp.EventJobAbandoned
@@ -550,6 +556,10 @@ const (
 	FreezeVerb                  = hcp.FreezeVerb
 	GroupPrefix                 = hcp.GroupPrefix
 	HAErrorRemedy               = hcp.HAErrorRemedy
+	HealthDegraded              = hcp.HealthDegraded
+	HealthFailing               = hcp.HealthFailing
+	HealthOK                    = hcp.HealthOK
+	HealthUnknown               = hcp.HealthUnknown
 	HoldBreaker                 = hcp.HoldBreaker
 	HoldCap                     = hcp.HoldCap
 	HoldFreeze                  = hcp.HoldFreeze
@@ -959,6 +969,10 @@ func FreezeScopes() []FreezeScope { return hcp.FreezeScopes() }
 func GroupRules() []GroupRule { return hcp.GroupRules() }
 
 func HashAudit(text string) string { return hcp.HashAudit(text) }
+
+func HealthField(kind string) string { return hcp.HealthField(kind) }
+
+func Healths() []Health { return hcp.Healths() }
 
 func HoldsOf(f FlavorPin) map[Resource]int64 { return hcp.HoldsOf(f) }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/api/internal/clusters"
 	"github.com/lotuscloud/hcp/api/internal/consoles"
 	"github.com/lotuscloud/hcp/api/internal/events"
+	"github.com/lotuscloud/hcp/api/internal/health"
 	"github.com/lotuscloud/hcp/api/internal/images"
 	"github.com/lotuscloud/hcp/api/internal/jobs"
 	"github.com/lotuscloud/hcp/api/internal/projects"
@@ -31,6 +32,7 @@ func (s *Server) buildAreas() []rest.Area {
 		clusters.Area(),
 		s.consoles.Area(),
 		events.Area(s.rest),
+		health.Area(),
 		images.Area(),
 		jobs.Area(s.rest),
 		kinds.Area(s.rest),

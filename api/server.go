@@ -9,10 +9,12 @@ import (
 
 	"github.com/lotuscloud/hcp/api/internal/browser"
 	"github.com/lotuscloud/hcp/api/internal/consoles"
+	"github.com/lotuscloud/hcp/api/internal/health"
 	"github.com/lotuscloud/hcp/api/internal/system"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/facade"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
@@ -24,6 +26,7 @@ type Server struct {
 	browser  *browser.Handlers
 	consoles *consoles.Handlers
 	system   *system.Handlers
+	health   *health.Monitor
 	adopted  sync.Once
 }
 
@@ -40,6 +43,7 @@ func New(ctx context.Context, deps Deps) (*Server, error) {
 		return nil, err
 	}
 	s.Admission, s.rest = shared.Admission, shared
+	s.health = health.NewMonitor(shared)
 	areas := s.buildAreas()
 	shared.Mount(areas, rest.BuildTable(areas, routeOrder))
 	return s, nil
@@ -92,6 +96,14 @@ func (s *Server) OpenConsoles() int { return s.consoles.OpenConsoles() }
 func (s *Server) Status(ctx context.Context) (v1.SystemStatus, map[hcp.JobKind]int, error) {
 	return s.system.Status(ctx)
 }
+
+// SurveyHealth emits the events for changes of health. The leader calls it every few seconds, and it paces itself.
+func (s *Server) SurveyHealth(ctx context.Context) (hasChanges bool, err error) {
+	return s.health.Step(ctx)
+}
+
+// MeasureHealth returns the gauges of the last survey.
+func (s *Server) MeasureHealth() []metric.Sample { return s.health.Measure() }
 
 // BrowserLink returns a single-use link that signs a browser in like the token, which HCP itself must have issued.
 // base is the URL at which browsers reach the server.

@@ -8,6 +8,7 @@ import (
 	backupsroutes "github.com/lotuscloud/hcp/internal/services/backups/routes"
 	bucketsroutes "github.com/lotuscloud/hcp/internal/services/buckets/routes"
 	costsroutes "github.com/lotuscloud/hcp/internal/services/costs/routes"
+	edgeroutes "github.com/lotuscloud/hcp/internal/services/edge/routes"
 	kafkaroutes "github.com/lotuscloud/hcp/internal/services/kafka/routes"
 	keyvaultroutes "github.com/lotuscloud/hcp/internal/services/keyvault/routes"
 	meteringroutes "github.com/lotuscloud/hcp/internal/services/metering/routes"
@@ -29,6 +30,7 @@ func serviceAreas(s *rest.Server) []rest.Area {
 		volumesroutes.Area(s),
 		backupsroutes.Area(s),
 		servicevmsroutes.Area(s),
+		edgeroutes.Area(s),
 		sharesroutes.Area(s),
 		servicebusroutes.Area(s),
 		regionsroutes.Area(s),

@@ -156,6 +156,17 @@ func (o *Ops) ListNodes(ctx context.Context, size int, token string) (v1.Page[v1
 	return get[v1.Page[v1.Node]](ctx, o.c, ops+"/system/nodes", q)
 }
 
+// ListUnhealthy returns a page of the resources of all projects whose health is not ok, the worst first. The filter can
+// test health, health_reason, kind, project and name, and may be empty.
+func (o *Ops) ListUnhealthy(ctx context.Context, filter string, size int, token string) (v1.Page[v1.UnhealthyResource], error) {
+	q := url.Values{}
+	if filter != "" {
+		q.Set("filter", filter)
+	}
+	page(q, size, token)
+	return get[v1.Page[v1.UnhealthyResource]](ctx, o.c, ops+"/system/unhealthy", q)
+}
+
 func mutate[T any](ctx context.Context, c *Client, method, path string, body any, opts []CallOption) (T, error) {
 	out, _, err := send[T](ctx, c, method, path, body, opts)
 	return out, err

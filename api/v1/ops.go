@@ -140,6 +140,7 @@ type OpsVM struct {
 	DeletedAt    *time.Time       `json:"deleted_at,omitempty"`
 	Move         *PendingMove     `json:"move,omitempty" doc:"Present until a move to another cluster is confirmed or rolled back"`
 	HA           bool             `json:"ha,omitempty" doc:"The VM was last seen under the hypervisor's own high availability"`
+	Service      *VMService       `json:"service,omitempty" doc:"Present for a VM of a managed service"`
 }
 
 // OpsJob is an operator's sight of a job.

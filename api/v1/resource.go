@@ -22,12 +22,17 @@ func (r *Resource) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &r.ResourceView); err != nil {
 		return err
 	}
+	if hcp.HealthField(r.Kind) != "health" {
+		r.Health = "" // It is a field of the kind.
+	}
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	err := decoder.Decode(&r.Fields)
 	for f := range reflect.TypeFor[hcp.ResourceView]().Fields() {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		delete(r.Fields, name)
+		if name != "health" || hcp.HealthField(r.Kind) == name {
+			delete(r.Fields, name)
+		}
 	}
 	return err
 }

@@ -29,7 +29,7 @@ func (p *plane) status(ctx context.Context) (observability.Status, error) {
 		attention[observability.Problem{Reason: a.Reason, Severity: string(a.Severity)}] += max(a.Count, 1)
 	}
 	samples, err := p.services.Measure(ctx)
-	return observability.Status{Attention: attention, Leftovers: leftovers, Samples: samples}, err
+	return observability.Status{Attention: attention, Leftovers: leftovers, Samples: append(samples, p.api.MeasureHealth()...)}, err
 }
 
 func droppedLogLines(stderr io.Writer) int64 {

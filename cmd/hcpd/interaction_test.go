@@ -82,6 +82,7 @@ func scenariosOf(k kind.Kind) (all []scenario) {
 		add("empty", v, checkEmptyValues)
 		add("export", v, checkExport)
 	}
+	add("health", variant{Kind: k}, checkHealth)
 	add("freeze", variant{Kind: k}, checkFreeze)
 	add("delete", variant{Kind: k}, checkDeletes)
 	add("secrets", variant{Kind: k}, checkSecrets)

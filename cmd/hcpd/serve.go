@@ -225,6 +225,7 @@ func (p *plane) serve(ctx context.Context, cfg config.Config, stdout, stderr io.
 	if err := p.startAPI(ctx); err != nil {
 		return err
 	}
+	p.workers = append(p.workers, p.startHealthSurvey())
 	if err := p.startKeeper(ctx); err != nil {
 		return err
 	}

@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
 )
 
 // startWorkers starts what follows the event log. It runs before the API starts, which may use the workers.
@@ -50,4 +52,19 @@ func (p *plane) stopWorkers() {
 		stop()
 	}
 	p.workers = nil
+}
+
+// startHealthSurvey needs the API, whose areas know the conditions that are not stored.
+func (p *plane) startHealthSurvey() (stop func()) {
+	step := func(ctx context.Context) (more bool, _ error) {
+		hasChanges, err := p.api.SurveyHealth(ctx)
+		if hasChanges {
+			p.node.PublishEvents()
+		}
+		return false, err
+	}
+	return worker.Worker{
+		Step: step, Failure: "failed to survey the health of the resources",
+		Every: 5 * time.Second, Timeout: 2 * time.Minute, IsDelayed: true, IsLeader: p.isFirst,
+	}.Start(p.clock, p.log)
 }

@@ -12,6 +12,7 @@ const (
 	EventResourceCreated EventType = "resource.created"
 	EventResourceUpdated EventType = "resource.updated"
 	EventResourceDeleted EventType = "resource.deleted"
+	EventHealthChanged   EventType = "resource.health_changed"
 	EventVMStarted       EventType = "vm.started"
 	EventVMStopped       EventType = "vm.stopped"
 	EventVMFailed        EventType = "vm.failed"
@@ -98,6 +99,9 @@ type EventData struct {
 	Progress int      `json:"progress,omitempty"`
 	Code     Code     `json:"code,omitempty"`
 	Reason   string   `json:"reason,omitempty"`
+	// OldHealth and NewHealth are set in resource.health_changed.
+	OldHealth Health `json:"old_health,omitempty"`
+	NewHealth Health `json:"new_health,omitempty"`
 	// At is when something will be done: the stop at an expiry, the delete after it or
 	// at the end of the recycle bin's time.
 	At *time.Time `json:"at,omitempty"`

@@ -48,6 +48,12 @@ type ResourceView struct {
 
 	Phase      string      `json:"phase,omitempty" doc:"The kind's own state, if it has any. GET /v1/kinds lists them"`
 	Conditions []Condition `json:"conditions,omitempty" doc:"What HCP has observed to be wrong with the resource"`
+
+	Health        Health `json:"health,omitempty" enum:"ok,degraded,failing,unknown" doc:"Whether the resource does its job. Only get and list return it"`
+	HealthReason  string `json:"health_reason,omitempty" doc:"Why the health is not ok: the type of the worst condition, or a word for the state"`
+	HealthMessage string `json:"health_message,omitempty" doc:"The reason as a sentence"`
+	// OverallHealth replaces Health in a kind that has a field of that name. Assessment returns either.
+	OverallHealth Health `json:"overall_health,omitempty" enum:"ok,degraded,failing,unknown" doc:"Whether the resource does its job. Only get and list return it"`
 }
 
 // IDKindOf returns the ID prefix of a resource kind. A registered kind uses its name without hyphens,

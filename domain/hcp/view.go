@@ -58,6 +58,10 @@ type VMView struct {
 	UpdatedAt          time.Time         `json:"updated_at"`
 	LastJob            *LastJob          `json:"last_job,omitempty"`
 	Conditions         []Condition       `json:"conditions"`
+
+	Health        Health `json:"health,omitempty" enum:"ok,degraded,failing,unknown" doc:"Whether the VM does its job"`
+	HealthReason  string `json:"health_reason,omitempty" doc:"Why the health is not ok: the type of the worst condition, or a word for the state"`
+	HealthMessage string `json:"health_message,omitempty" doc:"The reason as a sentence"`
 }
 
 type LastSeen struct {
@@ -280,6 +284,7 @@ func (k Known) View() VMView {
 		view.SecurityGroups, view.PortSecurity = v.SecurityGroups, new(!v.NoPortSecurity)
 		view.Addresses = v.withSubnetAddresses(view.Addresses)
 	}
+	view.setHealth(k.assess(&view))
 	return view
 }
 

@@ -163,16 +163,25 @@ type VolumeView struct {
 	DeletionProtection bool `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
 
 	Key string `json:"key,omitempty" doc:"The ID of the key that the volume is encrypted with"`
+
+	Health        Health `json:"health,omitempty" enum:"ok,degraded,failing,unknown" doc:"Whether the volume does its job"`
+	HealthReason  string `json:"health_reason,omitempty" doc:"Why the health is not ok: the type of the worst condition, or a word for the state"`
+	HealthMessage string `json:"health_message,omitempty" doc:"The reason as a sentence"`
 }
 
 // VolumeViews shows the volumes of a VM, the oldest first.
 func (k Known) VolumeViews() []VolumeView {
 	state := k.state()
 	views := make([]VolumeView, 0, len(k.VM.Volumes))
+	var ofVM Assessment
+	if !k.Reachable() {
+		ofVM = unreachable
+	}
 	for _, v := range k.VM.Volumes {
 		views = append(views, VolumeView{ID: v.ID, Name: v.Name, SizeGiB: v.SizeGiB, State: v.State, Serial: VolumeSerial(string(v.ID)),
 			VM: k.VM.ID, VMName: k.VM.Name, VMState: state, CreatedAt: v.CreatedAt, Zone: k.VM.ZoneName, Independent: v.IsBorrowed(),
 			StorageClass: v.Class, MigratedTo: v.MigratedTo, Key: v.Key})
+		views[len(views)-1].SetHealth(ofVM)
 	}
 	return views
 }

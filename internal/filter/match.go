@@ -42,3 +42,30 @@ func (t Test) PassesNumber(value int64) bool {
 	}
 	return value == t.Number
 }
+
+// Split returns the terms of an expression's outer AND that have no test that is so, and those that have one.
+func Split(e Expr, so func(Test) bool) (without, with Expr) {
+	terms, isAnd := e.(And)
+	if !isAnd && e != nil {
+		terms = And{e}
+	}
+	for _, term := range terms {
+		if Any(term, so) {
+			with = Both(with, term)
+		} else {
+			without = Both(without, term)
+		}
+	}
+	return without, with
+}
+
+// Both returns a AND b. Either may be nil.
+func Both(a, b Expr) Expr {
+	switch {
+	case a == nil:
+		return b
+	case b == nil:
+		return a
+	}
+	return And{a, b}
+}

@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 )
 
@@ -32,8 +33,8 @@ type Area struct {
 	KeepsAccess []string
 	// FloatingIPs returns the public addresses that the VMs of a project show.
 	FloatingIPs func(context.Context, hcp.ProjectID) (map[hcp.VMID][]string, error)
-	// VMConditions returns those that the response for a single VM has besides its stored ones.
-	VMConditions func(context.Context, hcp.VM) ([]hcp.Condition, error)
+	// FirewallConditions returns those that a VM with a hypervisor's firewall has besides its stored ones.
+	FirewallConditions func(context.Context, hcp.VMID) ([]hcp.Condition, error)
 	// JobAnswers are samples of the responses that cancelling or retrying one of the area's jobs can have.
 	JobAnswers []any
 	// Checks find the area's items for `system status`.
@@ -51,9 +52,38 @@ type Area struct {
 // Explainer adds what a service knows about a resource to its explanation.
 type Explainer func(context.Context, resource.Resource, *hcp.Explanation) error
 
-// ConditionFinder returns conditions by resource ID, or under "" one for all.
-// Every list calls it, so it must not wait for a provider.
-type ConditionFinder func(*Server, context.Context) (map[string]hcp.Condition, error)
+// ConditionFinder reads what the resources of a kind have in common, once for each request. Every get and list calls it,
+// so neither it nor its result may wait for a provider.
+type ConditionFinder func(*Server, context.Context) (Diagnosis, error)
+
+// Diagnosis returns the conditions that a resource has besides its stored ones.
+type Diagnosis func(resource.Resource) ([]hcp.Condition, error)
+
+// ByID returns the Diagnosis for conditions by resource ID. One under "" is that of all resources.
+func ByID(conditions map[string]hcp.Condition) Diagnosis {
+	return func(r resource.Resource) (found []hcp.Condition, _ error) {
+		for _, id := range []string{r.ID, ""} {
+			if condition, has := conditions[id]; has {
+				found = append(found, condition)
+			}
+		}
+		return found, nil
+	}
+}
+
+// Each returns the ConditionFinder for a function that looks at one decoded resource.
+func Each[S, T any](diagnose func(context.Context, kind.Object[S, T], kind.Sight) ([]hcp.Condition, error)) ConditionFinder {
+	return func(s *Server, ctx context.Context) (Diagnosis, error) {
+		sight := kind.Sight{Store: s.Store, Now: s.Clock.Now(), Services: s.Services}
+		return func(r resource.Resource) ([]hcp.Condition, error) {
+			o, err := kind.Decode[S, T](r)
+			if err != nil {
+				return nil, err
+			}
+			return diagnose(ctx, o, sight)
+		}, nil
+	}
+}
 
 // Check finds problems that need an operator's attention.
 type Check struct {

@@ -127,10 +127,10 @@ func Settings() (all []config.Setting) {
 	return all
 }
 
-// Metrics returns the Prometheus metrics that the services declare.
+// Metrics returns the Prometheus metrics that the services declare, and that of their health.
 func Metrics() (all []metric.Family) {
 	for _, s := range List() {
 		all = append(all, s.Metrics...)
 	}
-	return all
+	return append(all, kind.UnhealthyResources)
 }

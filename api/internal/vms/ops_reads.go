@@ -7,8 +7,9 @@ import (
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func (f floatingIPs) opsView(k hcp.Known) v1.OpsVM {
-	v := v1.OpsVM{VMView: f.view(k), Org: k.VM.Org, Cluster: k.VM.Cluster, Pool: k.VM.Pool}
+func (o owners) opsView(c *rest.Call, vm shownVM) (_ v1.OpsVM, err error) {
+	k := vm.Known
+	v := v1.OpsVM{VMView: vm.view, Org: k.VM.Org, Cluster: k.VM.Cluster, Pool: k.VM.Pool}
 	v.ProviderName, v.ProviderRef = k.VM.ProviderName, k.VM.Ref
 	v.Host, v.Move = k.CurrentHost(), pendingMove(k.VM)
 	v.HA = k.Observed != nil && k.Observed.HAManaged
@@ -16,24 +17,29 @@ func (f floatingIPs) opsView(k hcp.Known) v1.OpsVM {
 		at := k.VM.DeletedAt
 		v.DeletedAt = &at
 	}
-	return v
+	v.Service, err = o.serviceOf(c, k.VM)
+	return v, err
 }
 
 func opsListVMs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	f, filter, err := vmFilter(s, c)
+	f, filter, err := vmFilter(s, c, rest.HealthFields("")...)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	health, err := splitHealth(&f)
 	if err != nil {
 		return rest.Answer{}, err
 	}
 	f.Where = clusters.OnHost(f.Where, c.Word("host"))
-	rows, err := s.Store.ListVMs(c.Ctx, f)
+	rows, err := listShown(c, f, health)
+	views, services := map[hcp.VMID]v1.OpsVM{}, owners{}
+	for i := 0; err == nil && i < len(rows); i++ {
+		views[rows[i].VM.ID], err = services.opsView(c, rows[i])
+	}
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	public, err := floatingIPsOf(c, rows...)
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	return rest.Paged(c, filter, rows, f.Page.Limit, rest.PositionIn(f.Order), public.opsView)
+	return rest.Paged(c, filter, rows, f.Page.Limit, positionOfShown(f.Order), func(vm shownVM) v1.OpsVM { return views[vm.VM.ID] })
 }
 
 func opsGetVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
@@ -41,9 +47,13 @@ func opsGetVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	public, err := floatingIPsOf(c, k)
+	vm, err := showOne(c, k)
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.OK(public.opsView(k))
+	view, err := owners{}.opsView(c, vm)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.OK(view)
 }

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -15,23 +16,13 @@ func getVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	public, err := floatingIPsOf(c, k)
+	vm, err := showOne(c, k)
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	view := public.view(k)
-	shown := slices.Clone(view.FloatingIPs)
-	for _, area := range c.Server.Areas {
-		if area.VMConditions == nil {
-			continue
-		}
-		conditions, err := area.VMConditions(c.Ctx, k.VM)
-		if err != nil {
-			return rest.Answer{}, err
-		}
-		for _, one := range conditions {
-			view.Conditions, shown = append(slices.Clip(view.Conditions), one), append(shown, one.Reason)
-		}
+	view, shown := vm.view, slices.Clone(vm.view.FloatingIPs)
+	for _, added := range view.Conditions[len(k.VM.Conditions):] {
+		shown = append(shown, added.Reason)
 	}
 	tag := rest.ETag(k, shown)
 	if none := c.HTTP.Get("If-None-Match"); none != "" && !c.Route.Mutates() && rest.Matches(none, tag) {
@@ -41,26 +32,28 @@ func getVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 }
 
 func (s *handlers) listVMs(c *rest.Call) (rest.Answer, error) {
-	f, filter, err := vmFilter(s.Server, c)
+	f, filter, err := vmFilter(s.Server, c, rest.HealthFields("")...)
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	if a, err := s.cachedVMPage(c, f, filter); !errors.Is(err, errors.ErrUnsupported) {
-		return a, err
-	}
-	rows, err := s.Store.ListVMs(c.Ctx, f)
+	health, err := splitHealth(&f)
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	public, err := floatingIPsOf(c, rows...)
+	if health == nil {
+		if a, err := s.cachedVMPage(c, f, filter); !errors.Is(err, errors.ErrUnsupported) {
+			return a, err
+		}
+	}
+	rows, err := listShown(c, f, health)
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.Paged(c, filter, rows, f.Page.Limit, rest.PositionIn(f.Order), public.view)
+	return rest.Paged(c, filter, rows, f.Page.Limit, positionOfShown(f.Order), func(vm shownVM) hcp.VMView { return vm.view })
 }
 
 // vmFilter is what the caller asks for, and the same in canonical form.
-func vmFilter(s *rest.Server, c *rest.Call) (persistence.VMFilter, string, error) {
+func vmFilter(s *rest.Server, c *rest.Call, more ...filter.Field) (persistence.VMFilter, string, error) {
 	filter := c.Filter()
 	f := persistence.VMFilter{Name: c.Word("name"), State: hcp.State(c.Query.Get("state")), Lifecycle: hcp.Lifecycle(c.Query.Get("lifecycle")),
 		WithDeleted: c.Query.Get("deleted") == "true" || c.Query.Get("state") == string(hcp.StateDeleted) ||
@@ -79,7 +72,7 @@ func vmFilter(s *rest.Server, c *rest.Call) (persistence.VMFilter, string, error
 	if f.Labels, err = c.LabelSelector(); err != nil {
 		return f, "", err
 	}
-	if f.Where, f.Order, err = c.Search(persistence.VMFields()); err != nil {
+	if f.Where, f.Order, err = c.Search(persistence.VMFields(), more...); err != nil {
 		return f, "", err
 	}
 	f.Page, err = c.Page(filter)

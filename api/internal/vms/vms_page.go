@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/lotuscloud/hcp/api/internal/vmviews"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/rest"
@@ -43,6 +44,9 @@ func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter str
 	public := floatingIPs{}
 	for i, row := range rows {
 		view, err := s.vmViews.View(row, store.DecodeVM)
+		if err == nil && view.HasFirewall {
+			view, err = withFirewallConditions(c, view, row, store)
+		}
 		if err == nil && view.IsOnSubnet {
 			err = public.read(c, f.Project)
 			view = view.WithFloatingIPs(public[f.Project][row.ID])
@@ -59,4 +63,18 @@ func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter str
 	parts = append(parts, envelope[items:])
 	sum := sha256.Sum256(digests)
 	return c.Conditional(rest.Answer{Stream: func() error { return c.SendJoined(parts) }}, sum[:]), nil
+}
+
+// withFirewallConditions returns the cached view unless the VM's firewall has a fault.
+func withFirewallConditions(c *rest.Call, view *vmviews.View, row persistence.StoredVM, store persistence.StoredVMs,
+) (*vmviews.View, error) {
+	conditions, err := c.Server.FirewallConditions(c.Ctx, row.ID)
+	if err != nil || len(conditions) == 0 {
+		return view, err
+	}
+	known, err := store.DecodeVM(row)
+	if err != nil {
+		return nil, err
+	}
+	return vmviews.Encode(known, conditions...)
 }

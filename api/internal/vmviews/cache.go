@@ -29,6 +29,8 @@ type View struct {
 	Digest uint64
 	// IsOnSubnet is set if the VM can have floating IPs, which are not in its row.
 	IsOnSubnet bool
+	// HasFirewall is set if the VM can have conditions that are not in its row.
+	HasFirewall bool
 
 	source persistence.StoredVM
 }
@@ -71,13 +73,20 @@ func (c *Cache) View(row persistence.StoredVM, decode func(persistence.StoredVM)
 	if err != nil {
 		return nil, err
 	}
-	encoded, err := fastjson.Marshal(new(known.View()))
-	if err != nil {
+	if view, err = Encode(known); err != nil {
 		return nil, err
 	}
-	view = &View{JSON: encoded, Digest: xxhash.Sum64(encoded), IsOnSubnet: IsOnSubnet(&known.VM), source: row}
+	view.source = row
 	c.add(view)
 	return view, nil
+}
+
+// Encode returns the view of a VM that has the conditions besides its stored ones. It is not cached.
+func Encode(known hcp.Known, conditions ...hcp.Condition) (*View, error) {
+	view := known.View()
+	view.AddConditions(conditions...)
+	encoded, err := fastjson.Marshal(&view)
+	return &View{JSON: encoded, Digest: xxhash.Sum64(encoded), IsOnSubnet: IsOnSubnet(&known.VM), HasFirewall: known.VM.HasFirewall()}, err
 }
 
 // add evicts at random. With LRU eviction, a client that pages through more VMs than fit would never get a hit.

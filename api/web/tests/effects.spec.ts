@@ -87,8 +87,9 @@ test("a version of a secret is destroyed only after the secret's name is typed",
 test("an exceeded budget and a firing alarm are red, and money has its currency", async ({ page }) => {
   await hcpctl("budget create monthly --amount 5");
   await hcpctl("alarm create busy --metric cpu_percent --above 90");
-  await amend(page, "/budgets/monthly", { currency: "EUR", spent: "33.658983659" });
-  await amend(page, "/alarms/busy", { phase: "firing" });
+  const degraded = (reason: string) => ({ health: "degraded", health_reason: reason });
+  await amend(page, "/budgets/monthly", { currency: "EUR", spent: "33.658983659", ...degraded("exceeded") });
+  await amend(page, "/alarms/busy", { phase: "firing", ...degraded("firing") });
   await visit(page, "/budgets/monthly");
   await expect(page.getByText("Exceeded", { exact: true })).toHaveClass(/text-bad/);
   await expect(page.getByText("€33.66", { exact: true })).toBeVisible();

@@ -1,6 +1,6 @@
 // Confirmations that something has overtaken, and resources that are less healthy than their state says.
-import { api, expect, hcpctl, project, signInByLink, test } from "./support";
-import { amend, choose, copiedCommand, submitButton, visit } from "./support/console";
+import { api, expect, hcpctl, project, signIn, signInByLink, test, url } from "./support";
+import { amend, choose, copiedCommand, row, submitButton, visit } from "./support/console";
 
 const base = `/v1/projects/${project}`;
 const vm = (name: string) => api<{ id: string; lifecycle: string }>("GET", `${base}/vms/${name}`);
@@ -52,7 +52,7 @@ test.describe("a stale confirmation", () => {
     await hcpctl("vm update stale --name renamed");
     await visit(page, "/backups/sunday");
     await expect(await choose(page, "sunday", "Restore in place")).toContainText("The VM renamed is stopped");
-    await amend(page, "/backups/sunday", { usable: false });
+    await amend(page, "/backups/sunday", { usable: false, health: "failing", health_reason: "unusable" });
     await page.reload();
     await expect(page.getByText("Unusable", { exact: true })).toBeVisible();
     await page.unrouteAll({ behavior: "wait" });
@@ -60,15 +60,21 @@ test.describe("a stale confirmation", () => {
   });
 });
 
-test("a resource's page shows a condition that only its explanation has", async ({ page }) => {
-  await hcpctl("bucket create lost");
-  const condition = { type: "missing", reason: "bucket_lost", message: "the bucket is gone", since: new Date() };
-  await amend(page, "/buckets/lost/explain", { conditions: [condition] });
-  await visit(page, "/buckets/lost");
-  await expect(page.getByText("The bucket is gone.")).toBeVisible();
-  await expect(page.getByText("Warning", { exact: true })).toBeVisible();
-  await page.unrouteAll({ behavior: "wait" });
-  await hcpctl("bucket delete lost --yes");
+// UI9, DZ3: a resource that did not work was a green "Active", and the operator had no list of those.
+test("a failing resource is not green, and the operator finds it", async ({ page }) => {
+  await hcpctl("vpc create idle --cidr 10.88.0.0/16");
+  await hcpctl("subnet create idle --vpc idle --cidr 10.88.1.0/24 --zone local");
+  await hcpctl("load-balancer create idle --subnet idle --listeners tcp/80 --selector role=nobody");
+  await visit(page, "/load-balancers/idle");
+  await expect(page.getByText("Failing", { exact: true })).toHaveClass(/text-bad/);
+  await expect(page.getByText("Active", { exact: true })).toBeHidden();
+  await expect(page.getByText("The load balancer has no members")).toBeVisible();
+  await signIn(page, "olivia");
+  await page.goto(url("/ui/ops/unhealthy"));
+  await expect(row(page, "idle")).toContainText("Not serving");
+  await hcpctl("load-balancer delete idle --yes");
+  await hcpctl("subnet delete idle --yes");
+  await hcpctl("vpc delete idle --yes");
 });
 
 test("a copied command reaches its target after another VM has taken the name", async ({ page }) => {

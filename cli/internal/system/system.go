@@ -18,9 +18,9 @@ import (
 )
 
 func Commands(a *command.App) *cobra.Command {
-	return a.Group("system", "Manage the control plane (operators)", systemStatus(a), systemNodes(a), systemStore(a), systemFreezes(a),
-		systemFreeze(a), systemUnfreeze(a), systemResume(a), systemRotateKey(a), systemRotateDataKeys(a), systemDataKeys(a),
-		systemWithheld(a), systemApplyWithheld(a), systemOrphans(a), systemSelfService(a))
+	return a.Group("system", "Manage the control plane (operators)", systemStatus(a), systemUnhealthy(a), systemNodes(a), systemStore(a),
+		systemFreezes(a), systemFreeze(a), systemUnfreeze(a), systemResume(a), systemRotateKey(a), systemRotateDataKeys(a),
+		systemDataKeys(a), systemWithheld(a), systemApplyWithheld(a), systemOrphans(a), systemSelfService(a))
 }
 
 func systemStatus(a *command.App) *cobra.Command {

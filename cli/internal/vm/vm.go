@@ -242,6 +242,7 @@ func opsVMDetails(a *command.App, v v1.OpsVM) [][2]string {
 	d := [][2]string{
 		{"Org", a.NameAndID(string(v.Org))},
 		{"Cluster", a.NameAndID(string(v.Cluster))},
+		{"Service", serviceText(v.Service)},
 		{"Pool", v.Pool},
 		{"Provider name", v.ProviderName},
 	}

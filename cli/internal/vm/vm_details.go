@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/display"
@@ -13,7 +14,8 @@ import (
 func vmDetails(a *command.App, v hcp.VMView) [][2]string {
 	d := [][2]string{
 		{"Name", v.Name}, {"ID", string(v.ID)}, {"LRN", v.LRN}, {"State", command.StateText(v)}, {"Desired state", string(v.Desired.Power)},
-		{"Activity", v.Activity}, {"Project", a.NameAndID(string(v.Project))}, {"Zone", v.Zone}, {"Hostname", v.Hostname},
+		{"Health", command.HealthText(v.Assessment())}, {"Activity", v.Activity},
+		{"Project", a.NameAndID(string(v.Project))}, {"Zone", v.Zone}, {"Hostname", v.Hostname},
 		{"Networks", strings.Join(v.Networks, ", ")},
 	}
 	if v.LastSeen != nil && !v.LastSeen.At.IsZero() {
@@ -64,4 +66,15 @@ func volumeText(all []hcp.VolumeView) string {
 		parts[i] = v.Name + " (" + strconv.Itoa(v.SizeGiB) + " GiB, " + string(v.State) + ")"
 	}
 	return strings.Join(parts, ", ")
+}
+
+// serviceText names the managed resource of a VM and its role there, as in "database orders, m1 (primary)".
+func serviceText(s *v1.VMService) string {
+	switch {
+	case s == nil:
+		return ""
+	case s.Role == "":
+		return s.Kind + " " + s.Name + ", " + s.Member
+	}
+	return s.Kind + " " + s.Name + ", " + s.Member + " (" + s.Role + ")"
 }

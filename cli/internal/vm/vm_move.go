@@ -153,7 +153,7 @@ func (m mover) planDetails(plan v1.MovePlan) [][2]string {
 	return details
 }
 
-// opsVMListingFor adds the column MOVE if one of the VMs has a pending move.
+// opsVMListingFor adds the column MOVE if one of the VMs has a pending move, and SERVICE if one is part of a managed resource.
 func opsVMListingFor(vms []v1.OpsVM) command.Listing[v1.OpsVM] {
 	l := opsVMListing
 	if slices.ContainsFunc(vms, func(v v1.OpsVM) bool { return v.Move != nil }) {
@@ -164,6 +164,10 @@ func opsVMListingFor(vms []v1.OpsVM) command.Listing[v1.OpsVM] {
 				}
 				return string(v.Move.State)
 			}})
+	}
+	if slices.ContainsFunc(vms, func(v v1.OpsVM) bool { return v.Service != nil }) {
+		l.Columns = append(slices.Clone(l.Columns),
+			command.Column[v1.OpsVM]{Head: "SERVICE", Keep: true, Cell: func(_ *command.App, v v1.OpsVM) string { return serviceText(v.Service) }})
 	}
 	return l
 }

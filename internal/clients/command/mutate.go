@@ -37,6 +37,9 @@ func MapListing[T, U any](l Listing[T], of func(U) T) Listing[U] {
 		m.Columns = append(m.Columns,
 			Column[U]{Head: c.Head, IsWide: c.IsWide, Keep: c.Keep, spare: c.spare, room: c.room, State: c.State, Right: c.Right,
 				Cell: func(a *App, u U) string { return c.Cell(a, of(u)) }})
+		if c.Matters != nil {
+			m.Columns[len(m.Columns)-1].Matters = func(u U) bool { return c.Matters(of(u)) }
+		}
 	}
 	return m
 }

@@ -72,6 +72,8 @@ type Column[T any] struct {
 	Keep   bool // never shortened: it is pasted into the next command
 	State  bool // a state word, may be coloured
 	Right  bool // numbers
+	// Matters makes a wide column part of the usual table if it is true for one of the rows.
+	Matters func(T) bool
 }
 
 // List is the answer of a list, in the API's shape.
@@ -133,7 +135,7 @@ func printItems(a *App, l Listing[any], items []any) error {
 	if a.IsDescribing {
 		return describeEach(a, l, items)
 	}
-	return newTable(a, l, false).print(items)
+	return printWhole(a, l, items)
 }
 
 // showResults prints one thing as itself and several as a list: what a command

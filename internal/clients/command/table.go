@@ -19,7 +19,7 @@ const (
 // PrintTable prints without borders. On a terminal it is fitted to the width by
 // shortening in the middle what nobody pastes; in a pipe every value is whole.
 func PrintTable[T any](a *App, l Listing[T], items []T) error {
-	return newTable(a, untypedListing(l), false).print(UntypedItems(items))
+	return printWhole(a, untypedListing(l), UntypedItems(items))
 }
 
 // table is printed at once, or goes on: rows that come later line up with those
@@ -30,6 +30,17 @@ type table struct {
 	widths  []int // of the widest value so far
 	goesOn  bool  // rows come later
 	isBegun bool
+}
+
+// printWhole prints a table that gets no further rows.
+func printWhole(a *App, l Listing[any], items []any) error {
+	l.Columns = slices.Clone(l.Columns)
+	for i, c := range l.Columns {
+		if c.Matters != nil && slices.ContainsFunc(items, c.Matters) {
+			l.Columns[i].IsWide = false
+		}
+	}
+	return newTable(a, l, false).print(items)
 }
 
 func newTable(a *App, l Listing[any], goesOn bool) *table {

@@ -28,6 +28,7 @@ var VMListing = Listing[hcp.VMView]{
 		{Head: "OWNER", IsWide: true, Cell: func(_ *App, v hcp.VMView) string { return v.Owner }},
 		{Head: "LABELS", IsWide: true, Cell: func(_ *App, v hcp.VMView) string { return display.LabelText(v.Labels) }},
 		{Head: "FLOATING IP", IsWide: true, Keep: true, Cell: func(_ *App, v hcp.VMView) string { return strings.Join(v.FloatingIPs, ",") }},
+		HealthColumn("HEALTH", hcp.VMView.Assessment),
 	},
 }
 

@@ -22,6 +22,7 @@ var VolumeListing = Listing[hcp.VolumeView]{
 		{Head: "CLASS", IsWide: true, Cell: func(_ *App, v hcp.VolumeView) string { return v.CurrentClass() }},
 		{Head: "KEY", IsWide: true, Cell: func(_ *App, v hcp.VolumeView) string { return v.Key }},
 		{Head: "ID", IsWide: true, Keep: true, Cell: func(_ *App, v hcp.VolumeView) string { return string(v.ID) }},
+		HealthColumn("HEALTH", hcp.VolumeView.Assessment),
 	},
 }
 

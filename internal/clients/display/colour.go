@@ -28,9 +28,9 @@ func WordColour(word string) Colour {
 	switch strings.TrimSuffix(first, ",") {
 	case "running", "succeeded", "active", "reachable", "ready", "ok":
 		return Green
-	case "error", "failed", "unreachable", "needs_attention", "no", "critical", "gone":
+	case "error", "failed", "unreachable", "needs_attention", "no", "critical", "gone", "failing":
 		return Red
-	case "unknown", "waiting", "cancelling", "cancelled", "deprecated", "maintenance", "cordoned", "draining", "warning", "late":
+	case "unknown", "waiting", "cancelling", "cancelled", "deprecated", "maintenance", "cordoned", "draining", "warning", "late", "degraded":
 		return Yellow
 	case "creating", "starting", "stopping", "restarting", "deleting", "queued":
 		return bold

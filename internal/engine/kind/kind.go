@@ -246,14 +246,27 @@ func Get[S, T any](ctx context.Context, store persistence.Store, project hcp.Pro
 
 // List reads and decodes all resources that match a filter, newest first.
 func List[S, T any](ctx context.Context, store persistence.Store, f persistence.ResourceFilter) (all []Object[S, T], _ error) {
+	var decodeErrs error
+	err := Each(ctx, store, f, func(row resource.Resource) error {
+		o, err := Decode[S, T](row)
+		all, decodeErrs = append(all, o), errors.Join(decodeErrs, err)
+		return nil
+	})
+	if decodeErrs != nil {
+		return all, errors.Join(err, decodeErrs)
+	}
+	return all, err
+}
+
+// Each visits the resources that match a filter, page by page. The first error ends it.
+func Each(ctx context.Context, store persistence.Store, f persistence.ResourceFilter, visit func(resource.Resource) error) error {
 	for f.Page.Limit = persistence.MaxLimit; ; {
 		rows, err := persistence.ResourcesOf(store).ListResources(ctx, f)
-		for _, row := range rows {
-			o, decodeErr := Decode[S, T](row)
-			all, err = append(all, o), errors.Join(err, decodeErr)
+		for i := 0; err == nil && i < len(rows); i++ {
+			err = visit(rows[i])
 		}
 		if err != nil || len(rows) < f.Page.Limit {
-			return all, err
+			return err
 		}
 		last := rows[len(rows)-1]
 		f.Page.After = &persistence.Position{CreatedAt: last.CreatedAt, ID: last.ID}

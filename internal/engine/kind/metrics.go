@@ -7,6 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/platform/metric"
 )
 
 // Metric is a quantity of a kind's resources. Tenants know it as KIND.NAME.
@@ -28,4 +29,12 @@ type Sample struct {
 	At     time.Time // is zero if the value is unknown.
 	// VM replaces Value and At with those of this VM's metric of the same name.
 	VM *hcp.Known
+}
+
+// UnhealthyResources is the Prometheus metric for the health of all kinds, and of VMs.
+var UnhealthyResources = metric.Family{
+	Name:   "hcp_unhealthy_resources",
+	Kind:   metric.Gauge,
+	Help:   "VMs and other resources whose health is not ok; only the first active node by name reports it",
+	Labels: []string{"kind", "health", "reason"},
 }

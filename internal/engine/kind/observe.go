@@ -53,7 +53,7 @@ type Repair struct {
 }
 
 // ConditionUnobserved is the condition of a resource whose observer has failed. Its other conditions may be outdated.
-const ConditionUnobserved = "unobserved"
+const ConditionUnobserved = hcp.ConditionUnobserved
 
 // ConditionRepairWithheld is the condition of a resource that is not repaired, because the store has been restored.
 const ConditionRepairWithheld = "repair_withheld"

@@ -2,6 +2,7 @@ package netsync
 
 import (
 	"context"
+	"reflect"
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -15,9 +16,15 @@ const recordDifferences persistence.RecordKind = "provider_differences"
 type Differences struct {
 	// Tenants have an object that is known to differ, and has not been repaired.
 	Tenants []hcp.ProjectID `json:"tenants,omitempty"`
+	// Objects has the IDs of up to maxDiffering of those objects. HasMore is set if there are others.
+	Objects []string `json:"objects,omitempty"`
+	HasMore bool     `json:"has_more,omitempty"`
 	// IsUncompared is set while scans keep failing, so that a difference would not be found.
 	IsUncompared bool `json:"uncompared,omitempty"`
 }
+
+// maxDiffering bounds the record, which is written again whenever one of its objects has been repaired.
+const maxDiffering = 1000
 
 // Affect reports whether one of a project's objects is known to differ.
 func (d Differences) Affect(project hcp.ProjectID) bool {
@@ -34,16 +41,23 @@ func (f *follower) storeDifferences(ctx context.Context) error {
 		if t.project != "" && (t.differs || t.failures > 0) {
 			found.Tenants = append(found.Tenants, t.project.Tenant())
 		}
+		if t.project != "" && t.differs && !t.isLost {
+			found.Objects = append(found.Objects, t.id)
+		}
+	}
+	if slices.Sort(found.Objects); len(found.Objects) > maxDiffering {
+		found.Objects, found.HasMore = found.Objects[:maxDiffering], true
 	}
 	slices.Sort(found.Tenants)
 	found.Tenants = slices.Compact(found.Tenants)
-	if last := f.storedDifferences; last != nil && last.IsUncompared == found.IsUncompared && slices.Equal(last.Tenants, found.Tenants) {
+	if last := f.storedDifferences; last != nil && reflect.DeepEqual(*last, found) {
 		return nil
 	}
 	f.storedDifferences = nil
 	err := UpdateRecord(ctx, f.Store, recordDifferences, f.provider.ID, func(recorded Differences) Differences {
 		if !f.hasScanned { // The findings of the last leader still hold.
-			return Differences{Tenants: recorded.Tenants, IsUncompared: recorded.IsUncompared || found.IsUncompared}
+			recorded.IsUncompared = recorded.IsUncompared || found.IsUncompared
+			return recorded
 		}
 		return found
 	})

@@ -133,12 +133,10 @@ func (m Meta) MetaView() hcp.ResourceView {
 }
 
 // View returns the resource as one flat JSON object: the shared fields, the spec and the status.
-func (r Resource) View() json.RawMessage { return r.ViewWithheld(nil) }
+func (r Resource) View() json.RawMessage { return r.ViewWith(r.MetaView()) }
 
-// ViewWithheld is View with the permissions that are withheld from the resource.
-func (r Resource) ViewWithheld(permissions []string) json.RawMessage {
-	shared := r.MetaView()
-	shared.Withheld = permissions
+// ViewWith is View with other shared fields.
+func (r Resource) ViewWith(shared hcp.ResourceView) json.RawMessage {
 	view, _ := json.Marshal(shared) // Strings, numbers and times always encode.
 	for _, object := range []json.RawMessage{r.Spec, withoutPrivate(r.Status)} {
 		if fields := bytes.TrimPrefix(object, []byte("{")); len(fields) > 1 {

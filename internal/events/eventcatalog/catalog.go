@@ -45,6 +45,7 @@ func Types() Catalog {
 		tenant(hcp.EventResourceCreated, "A resource was created. For a VM, the request was accepted and its job may still be running.", "new_state", "new_power"),
 		tenant(hcp.EventResourceUpdated, "A resource changed.", state...),
 		tenant(hcp.EventResourceDeleted, "A resource was deleted.", state...),
+		tenant(hcp.EventHealthChanged, "The health of a resource or its reason changed.", "old_health", "new_health", "reason", "message"),
 		tenant(hcp.EventVMStarted, "A VM was powered on, through HCP or outside it.", state...),
 		tenant(hcp.EventVMStopped, "A VM was powered off, through HCP or outside it.", state...),
 		tenant(hcp.EventVMFailed, "A VM entered the error state.", state...),

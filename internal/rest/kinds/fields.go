@@ -2,7 +2,6 @@ package kinds
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
@@ -45,7 +43,7 @@ func (k Collection) filterFields() (fields []filter.Field) {
 	if k.Phases != nil {
 		fields = append(fields, filter.Field{Name: "phase", Kind: filter.Word, Words: k.Phases})
 	}
-	return fields
+	return append(fields, rest.HealthFields(k.Name)...)
 }
 
 // fieldTests returns the tests of the parameter field.
@@ -65,7 +63,7 @@ func (k Collection) fieldTests(c *rest.Call) (all filter.Expr, _ error) {
 		case fields[i].Type == v1.FieldBoolean && want != "true" && want != "false":
 			return nil, rest.BadQuery("field", "malformed", name+" must be true or false")
 		}
-		all = both(all, filter.Test{Field: name, Kind: filter.Text, Op: filter.Is, Text: want})
+		all = filter.Both(all, filter.Test{Field: name, Kind: filter.Text, Op: filter.Is, Text: want})
 	}
 	return all, nil
 }
@@ -97,22 +95,13 @@ func (k Collection) withIDs(s *rest.Server, c *rest.Call, e filter.Expr) (filter
 
 // split returns the terms of an expression that the store can test, and the others.
 func (k Collection) split(e filter.Expr) (stored, own filter.Expr) {
-	terms, isAnd := e.(filter.And)
-	if !isAnd && e != nil {
-		terms = filter.And{e}
-	}
-	for _, term := range terms {
-		if filter.Any(term, func(t filter.Test) bool { return t.Field == "phase" || k.field(t.Field).Name != "" }) {
-			own = both(own, term)
-		} else {
-			stored = both(stored, term)
-		}
-	}
-	return stored, own
+	return filter.Split(e, func(t filter.Test) bool {
+		return t.Field == "phase" || rest.TestsHealth(t) || k.field(t.Field).Name != ""
+	})
 }
 
 // matches applies an expression to a resource.
-func (k Collection) matches(e filter.Expr, r resource.Resource) bool {
+func (k Collection) matches(e filter.Expr, r rest.Examined) bool {
 	var view map[string]json.RawMessage
 	_ = json.Unmarshal(r.View(), &view) // A view is an object.
 	return filter.Matches(e, func(t filter.Test) bool {
@@ -148,24 +137,37 @@ func (k Collection) matches(e filter.Expr, r resource.Resource) bool {
 	})
 }
 
-// listMatching fills a page with the resources that also match own.
-func (k Collection) listMatching(ctx context.Context, store persistence.Store, f persistence.ResourceFilter,
-	own filter.Expr,
-) ([]resource.Resource, error) {
-	if own == nil {
-		return persistence.ResourcesOf(store).ListResources(ctx, f)
+// listMatching fills a page with the resources that also match own, which may be nil.
+func (k Collection) listMatching(s *rest.Server, c *rest.Call, f persistence.ResourceFilter, own filter.Expr) ([]rest.Examined, error) {
+	var page []rest.Examined
+	limit, examiner := f.Page.Limit, s.NewExaminer()
+	if own != nil {
+		f.Page.Limit = persistence.MaxLimit
 	}
-	var page []resource.Resource
-	limit := f.Page.Limit
-	for f.Page.Limit = persistence.MaxLimit; ; {
-		rows, err := persistence.ResourcesOf(store).ListResources(ctx, f)
+	needsHealth := own != nil && filter.Any(own, rest.TestsHealth)
+	for {
+		rows, err := persistence.ResourcesOf(s.Store).ListResources(c.Ctx, f)
+		if err != nil {
+			return nil, err
+		}
 		for _, r := range rows {
-			if k.matches(own, r) {
-				page = append(page, r)
+			r = k.shown(c, r)
+			if own != nil && !needsHealth && !k.matches(own, rest.Examined{Resource: r, Shared: r.MetaView()}) {
+				continue
+			}
+			examined, err := examiner.Examine(c.Ctx, r)
+			if err != nil {
+				return nil, err
+			}
+			if !needsHealth || k.matches(own, examined) {
+				page = append(page, examined)
+			}
+			if len(page) == limit {
+				return page, nil
 			}
 		}
-		if err != nil || len(page) >= limit || len(rows) < f.Page.Limit {
-			return page[:min(len(page), limit)], err
+		if len(rows) < f.Page.Limit {
+			return page, nil
 		}
 		last := rows[len(rows)-1]
 		f.Page.After = new(rest.PositionOf(f.Order, last.CreatedAt, last.ID, last.Name))

@@ -32,40 +32,16 @@ func (k Collection) get(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	viewOf, err := k.viewer(s, c, r.Project)
+	examined, err := s.NewExaminer().Examine(c.Ctx, k.shown(c, r))
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	view := viewOf(r)
+	view := examined.View()
 	tag := resourceETag(r.Generation, view)
 	if !c.Route.Mutates() && rest.Matches(c.HTTP.Get("If-None-Match"), tag) {
 		return rest.Answer{Status: http.StatusNotModified, ETag: tag}, nil
 	}
 	return rest.Answer{Status: http.StatusOK, Body: view, ETag: tag, Generation: r.Generation}, nil
-}
-
-// viewer returns a function that shows a project's resources, with what other records say about them.
-func (k Collection) viewer(s *rest.Server, c *rest.Call, project hcp.ProjectID) (func(resource.Resource) json.RawMessage, error) {
-	withheld, err := netsync.WithheldOf(c.Ctx, s.Store, project, k.Name)
-	if err != nil {
-		return nil, err
-	}
-	var conditions map[string]hcp.Condition
-	for _, area := range s.Areas {
-		if find, has := area.Conditions[k.Name]; has {
-			if conditions, err = find(s, c.Ctx); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return func(r resource.Resource) json.RawMessage {
-		for _, id := range []string{r.ID, ""} {
-			if condition, has := conditions[id]; has {
-				r.Conditions = append(slices.Clip(r.Conditions), condition)
-			}
-		}
-		return k.shown(c, r).ViewWithheld(withheld[r.ID].Permissions)
-	}, nil
 }
 
 // isTenantOfOps reports whether a tenant reads an operator-scope kind.
@@ -106,7 +82,7 @@ func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error
 	}
 	for _, field := range []string{"name", "state"} {
 		if value := c.Word(field); value != "" {
-			f.Where = both(f.Where, filter.Test{Field: field, Kind: filter.Text, Op: filter.Is, Text: value})
+			f.Where = filter.Both(f.Where, filter.Test{Field: field, Kind: filter.Text, Op: filter.Is, Text: value})
 		}
 	}
 	if f.Page, err = c.Page(c.Filter()); err != nil {
@@ -116,28 +92,13 @@ func (k Collection) list(s *rest.Server, c *rest.Call) (_ rest.Answer, err error
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	rows, err := k.listMatching(c.Ctx, s.Store, f, both(own, tests))
+	rows, err := k.listMatching(s, c, f, filter.Both(own, tests))
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	viewOf, err := k.viewer(s, c, c.Project.ID)
-	if err != nil {
-		return rest.Answer{}, err
-	}
-	return rest.Paged(c, c.Filter(), rows, f.Page.Limit, func(r resource.Resource) persistence.Position {
+	return rest.Paged(c, c.Filter(), rows, f.Page.Limit, func(r rest.Examined) persistence.Position {
 		return rest.PositionOf(f.Order, r.CreatedAt, r.ID, r.Name)
-	}, viewOf)
-}
-
-// both returns a AND b. Either may be nil.
-func both(a, b filter.Expr) filter.Expr {
-	switch {
-	case a == nil:
-		return b
-	case b == nil:
-		return a
-	}
-	return filter.And{a, b}
+	}, rest.Examined.View)
 }
 
 func (k Collection) explain(s *rest.Server, c *rest.Call) (rest.Answer, error) {
@@ -163,7 +124,21 @@ func (k Collection) explain(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 			}
 		}
 	}
+	examined, err := s.NewExaminer().Examine(c.Ctx, r)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	explainHealth(&x, examined.Conditions[len(r.Conditions):])
 	return s.Explained(c, x, resource.Shard(r.ID), r.Project)
+}
+
+// explainHealth adds the conditions that are not stored, unless the kind's own explanation has them.
+func explainHealth(x *hcp.Explanation, found []hcp.Condition) {
+	for _, c := range found {
+		if !slices.ContainsFunc(x.Conditions, func(listed hcp.Condition) bool { return listed.Type == c.Type }) {
+			x.Conditions = append(x.Conditions, c)
+		}
+	}
 }
 
 // read returns the handler of one of the kind's own reads.

@@ -36,6 +36,9 @@ type updateFields struct {
 // Bodies returns samples of the kind's request and response bodies.
 func (k Collection) Bodies() kindBodies {
 	create, update, view := fieldsOf[createFields](), fieldsOf[updateFields](), fieldsOf[hcp.ResourceView]()
+	view = slices.DeleteFunc(view, func(f reflect.StructField) bool {
+		return f.Type == reflect.TypeFor[hcp.Health]() && f.Tag.Get("json") != hcp.HealthField(k.Name)+",omitempty"
+	})
 	if k.OpsScope {
 		create[0].Tag = `doc:"Unique among the resources of this kind" ` + create[0].Tag
 	}

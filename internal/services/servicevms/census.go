@@ -3,8 +3,10 @@ package servicevms
 import (
 	"context"
 	"encoding/json"
+	"strings"
 	"time"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/platform/metric"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -14,17 +16,21 @@ type Census struct {
 	Members, Silent int
 	// SilentGroups is the number of groups with a silent member.
 	SilentGroups int
+	// Kinds has the prefixes of the groups' IDs.
+	Kinds map[hcp.IDKind]bool
 }
 
 // TakeCensus reads every member's last report.
 func TakeCensus(ctx context.Context, store persistence.Store, now time.Time) (Census, error) {
 	records, err := store.ListRecords(ctx, recordMember, "")
-	census, groups := Census{Members: len(records)}, map[string]bool{}
+	census, groups := Census{Members: len(records), Kinds: map[hcp.IDKind]bool{}}, map[string]bool{}
 	for _, r := range records {
 		var c contact
 		if err := json.Unmarshal(r.Body, &c); err != nil {
 			return Census{}, err
 		}
+		prefix, _, _ := strings.Cut(r.Parent, "_")
+		census.Kinds[hcp.IDKind(prefix)] = true
 		if now.Sub(c.At).Abs() > silentAfter {
 			census.Silent++
 			groups[r.Parent] = true

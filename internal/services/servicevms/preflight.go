@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
@@ -71,11 +74,33 @@ func preflight(ctx context.Context, store persistence.Store, o Offering) (found 
 	found.addIf(lacks(network.Service), "add OVN with hcpctl provider add", "there is no network provider, so tenants have no subnets")
 	found.addIf(lacks(objectstore.Service) && !o.runsPairs(), "add a gateway with hcpctl provider add",
 		"there is no object storage for backups")
+	for _, p := range providers {
+		if p.Service == objectstore.Service && !o.runsPairs() {
+			found.checkObjectStore(p)
+		}
+	}
 	for _, n := range networks {
 		found.checkNetwork(o, n, image, picture)
 	}
 	slices.SortFunc(found, func(a, b Problem) int { return cmp.Compare(a.Problem, b.Problem) })
 	return found, nil
+}
+
+func (p *problems) checkObjectStore(provider backend.Provider) {
+	p.addIf(provider.Health.State == backend.Failing, "run hcpctl provider check "+provider.Name, "the object storage for backups is failing")
+	endpoint, _ := objectstore.PublicEndpoint(provider.Endpoint, provider.Options) // It was checked when it was set.
+	p.addIf(!provider.IsSimulated() && isLocal(endpoint), "set the option "+objectstore.OptionPublicEndpoint+" with hcpctl provider update",
+		"members cannot reach the object storage for backups at %s", endpoint)
+}
+
+// isLocal reports whether a URL means another machine to everyone who uses it.
+func isLocal(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return false
+	}
+	ip, _ := netip.ParseAddr(u.Hostname()) // It is invalid for a name.
+	return strings.EqualFold(u.Hostname(), "localhost") || ip.IsLoopback() || ip.IsUnspecified()
 }
 
 func (p *problems) checkNetwork(o Offering, n hcp.Network, image hcp.Image, picture *catalog.Picture) {

@@ -92,6 +92,7 @@ func (f Found) View() (v hcp.VolumeView) {
 	if r.State == hcp.ResourceCreating || r.State == hcp.ResourceDeleting || r.State == hcp.ResourceError && !hasFailedUpdate && f.VM == nil {
 		v.State = hcp.VolumeState(r.State)
 	}
+	v.SetHealth(r.MetaView().Assess().Or(v.Assessment()))
 	return v
 }
 

@@ -135,9 +135,10 @@ function Outcome({ job, explanation }: { job: Job; explanation?: Schemas["Explan
 
 function Steps({ job }: { job: Job }): ReactNode {
   const { home } = useWorkspace();
+  const steps = job.steps.filter((step) => step.note !== "not_needed");
   return (
     <ol className="card divide-y divide-line">
-      {job.steps.map((step) => (
+      {steps.map((step) => (
         <li key={step.name} className="flex flex-col gap-1 px-4 py-2.5 wrap-anywhere">
           <div className="flex items-center gap-3">
             <span className="flex-1 font-medium">{heading(step.name)}</span>
@@ -146,6 +147,7 @@ function Steps({ job }: { job: Job }): ReactNode {
             <Progress state={step.state} />
           </div>
           {step.note && <p className="text-quiet">{sentence(step.note)}</p>}
+          {step.wait && <p className="text-quiet">{sentence(step.wait)}</p>}
           {step.error && <FaultText fault={step.error} />}
           {job.children?.map(
             (child) =>

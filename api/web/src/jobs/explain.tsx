@@ -32,6 +32,8 @@ interface Observed {
   activity?: string;
   conditions?: Schemas["Condition"][];
   withheld?: string[];
+  health_reason?: string;
+  health_message?: string;
   last_job?: Schemas["LastJob"];
 }
 
@@ -39,6 +41,8 @@ interface Observed {
 export function Health({ resource, explainPath }: { resource: Observed; explainPath?: string }): ReactNode {
   const { home } = useWorkspace();
   const { state, activity, conditions = [], withheld = [], last_job: last } = resource;
+  const { health_reason: reason = "", health_message: message = "" } = resource;
+  const isOnlyInHealth = ["drift", "volume_missing", "missing"].includes(reason) && conditions.length === 0;
   const needsExplaining = activity !== undefined || state === "unknown" || state === "error" || withheld.length > 0;
   return (
     <>
@@ -51,6 +55,7 @@ export function Health({ resource, explainPath }: { resource: Observed; explainP
           <FaultText fault={last.error} />
         </Notice>
       )}
+      {isOnlyInHealth && <Notice tone="warn">{sentence(message)}</Notice>}
       {conditions.map((condition) => (
         <Notice key={condition.type + condition.reason} tone="warn">
           {sentence(condition.message)}

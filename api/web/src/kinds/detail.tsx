@@ -11,11 +11,11 @@ import { useWorkspace, type Workspace } from "@/session/workspace";
 import { capitalize, heading, sentence } from "@/ui/format";
 import { Loaded } from "@/ui/notice";
 import { Page, Section, Tabs, type Property, type Tab } from "@/ui/page";
+import { ResourceStatus } from "@/ui/status";
 import { Copyable, pairsOf, Time } from "@/ui/text";
 import { KindList } from "./list";
 import { actionOf, createOperation, operationsOf, pluralNoun } from "./operations";
 import { UsedBy } from "./related";
-import { KindStatus } from "./status";
 import { Document } from "./value";
 
 export interface DetailProps {
@@ -81,13 +81,6 @@ export function KindDetailPage({ kind, id, tab }: DetailProps & { kind: Kind }):
   const parent: [string, string] = [capitalize(pluralNoun(kind)), `${workspace.home}/${kind.plural}`];
   const result = useApi<Resource>(path);
   const isForeign = kind.ops_scope === true && workspace.scope === "tenant";
-  // Only the explanation has what a service observes on its provider, such as a lost bucket or a failing member.
-  const explanation = useApi<Schemas["Explanation"]>(`${path}/explain`, { enabled: !isForeign && result.isSuccess });
-  function explained(resource: Resource): Resource {
-    const stored = resource.conditions ?? [];
-    const more = explanation.data?.conditions.filter(({ type }) => !stored.some((each) => each.type === type)) ?? [];
-    return { ...resource, conditions: [...stored, ...more] };
-  }
   function readTab(read: Schemas["KindRead"], resource: Resource): Tab | false {
     const Read = read.sensitive ? SensitiveRead : LiveRead;
     const isAllowed = workspace.can(
@@ -109,10 +102,10 @@ export function KindDetailPage({ kind, id, tab }: DetailProps & { kind: Kind }):
           title={resource.name}
           parent={parent}
           summary={resource.description}
-          status={<KindStatus kind={kind} resource={explained(resource)} />}
+          status={<ResourceStatus resource={resource} />}
           actions={<OperationMenu name={resource.name} operations={operationsOf(workspace, kind, resource)} hasText />}
         >
-          <Health resource={explained(resource)} explainPath={isForeign ? undefined : `${path}/explain`} />
+          <Health resource={resource} explainPath={isForeign ? undefined : `${path}/explain`} />
           <Tabs
             path={`${parent[1]}/${resource.id}`}
             current={tab}

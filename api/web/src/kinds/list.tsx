@@ -7,11 +7,11 @@ import { useWorkspace } from "@/session/workspace";
 import { capitalize, sentence } from "@/ui/format";
 import { PagedList } from "@/ui/list";
 import { Page } from "@/ui/page";
+import { ResourceStatus } from "@/ui/status";
 import type { Column } from "@/ui/table";
 import { Time } from "@/ui/text";
 import { createOperation, operationsOf, pluralNoun } from "./operations";
 import { Reference } from "./reference";
-import { KindStatus } from "./status";
 import { showField } from "./value";
 
 export function KindListPage({ kind }: { kind: Kind }): ReactNode {
@@ -40,7 +40,7 @@ export function KindList({ kind, query, searchable, without, empty }: Props): Re
   const workspace = useWorkspace();
   const columns: Column<Resource>[] = [
     ["Name", (row): ReactNode => <Reference kind={kind.name} id={row.id} name={row.name} />],
-    ["State", (row): ReactNode => <KindStatus kind={kind} resource={row} />],
+    ["State", (row): ReactNode => <ResourceStatus resource={row} />],
     ...kind.fields
       .filter((field) => field.column && field.name !== without)
       .map((field): Column<Resource> => [labelOf(field), (row): ReactNode => showField(field, row), "rare"]),

@@ -17,6 +17,7 @@ import { HostsPage } from "./hosts";
 import { OrgPage, OrgsPage, ProjectPage, ProjectsPage } from "./projects";
 import { ProvidersPage } from "./providers";
 import { StatusPage } from "./status";
+import { UnhealthyPage } from "./unhealthy";
 
 function navOf(workspace: Workspace): NavGroup[] {
   const kinds = workspace.kinds.map((kind): NavLink => [
@@ -28,6 +29,7 @@ function navOf(workspace: Workspace): NavGroup[] {
     {
       links: [
         ["System status", ""],
+        ["Unhealthy resources", "/unhealthy", "ops.system.read"],
         ["Jobs", "/jobs", "ops.job.read"],
         ["Audit log", "/audit", "ops.audit.read"],
       ],
@@ -67,6 +69,7 @@ export function OpsRoutes({ me, kinds, hasEnded }: Login): ReactNode {
       <Shell nav={navOf(workspace)} hasEnded={hasEnded}>
         <Switch>
           <Route path="/ops" component={StatusPage} />
+          <Route path="/ops/unhealthy" component={UnhealthyPage} />
           <Route path="/ops/jobs" component={JobsPage} />
           <Route path="/ops/jobs/:id" component={JobPage} />
           <Route path="/ops/audit" component={AuditPage} />

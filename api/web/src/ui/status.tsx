@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { heading } from "./format";
+import { heading, sentence } from "./format";
 
 export type Tone = "good" | "busy" | "warn" | "bad" | "quiet";
 
@@ -15,7 +15,7 @@ const states: [Tone, string][] = [
   ["good", "active attached available connected healthy migrated ok reachable ready running succeeded"],
   ["warn", "cordoned degraded deprecated maintenance no_data silent unknown waiting warning withheld"],
   ["bad", "critical error exceeded failed failing firing lost missing needs_attention not-ready stuck"],
-  ["bad", "unavailable undo_failed unhealthy unreachable"],
+  ["bad", "unavailable undo_failed unhealthy unreachable unusable"],
 ];
 
 function toneOf(state: string): Tone {
@@ -40,20 +40,36 @@ export function Progress({ state }: { state: string }): ReactNode {
 }
 
 interface Observed {
+  kind?: string;
   state: string;
   phase?: string;
-  conditions?: unknown[];
-  withheld?: string[];
+  health?: string;
+  /** An HTTP target has this instead, because its health is the result of its health check. */
+  overall_health?: string;
+  health_reason?: string;
+  health_message?: string;
 }
 
-/** The status of a resource. One that has a condition does not look healthy, even if it is active. */
+/** Returns the health if it is not ok, unless the state says all, as it does while a resource is being created. */
+function troubleOf(resource: Observed): string | undefined {
+  const health = resource.kind === "http-target" ? resource.overall_health : resource.health;
+  const isInTransit = ["creating", "deleting", "deleted"].includes(resource.health_reason ?? "");
+  return health === "ok" || isInTransit ? undefined : health;
+}
+
+/** The reasons that say more than their health does. */
+const plainReasons = ["exceeded", "firing", "missing", "unusable"];
+
+/** The status of a resource. It is never green unless the resource's health is ok. */
 export function ResourceStatus({ resource }: { resource: Observed }): ReactNode {
-  const { state, phase, conditions, withheld } = resource;
+  const { phase, health_reason: reason = "", health_message: message = "" } = resource;
+  const state = resource.state === "active" && phase ? phase : resource.state;
+  const trouble = troubleOf(resource);
+  const shown = trouble && plainReasons.includes(reason) ? reason : trouble;
   return (
-    <span className="inline-flex flex-wrap gap-1">
-      <Status state={state === "active" && phase ? phase : state} />
-      {Boolean(conditions?.length) && <Status state="warning" />}
-      {Boolean(withheld?.length) && <Status state="withheld" />}
+    <span className="inline-flex flex-wrap gap-1" title={trouble ? sentence(message) : undefined}>
+      {(!shown || (shown !== state && toneOf(state) !== "good")) && <Status state={state} />}
+      {shown && <Status state={shown} />}
     </span>
   );
 }

@@ -11,7 +11,7 @@ import { useWorkspace } from "@/session/workspace";
 import { gib } from "@/ui/format";
 import { WholeList } from "@/ui/list";
 import { Page, Properties, Section, Tabs } from "@/ui/page";
-import { Status } from "@/ui/status";
+import { ResourceStatus } from "@/ui/status";
 import { Table, type Column } from "@/ui/table";
 import { Time } from "@/ui/text";
 import { createVolume, volumeOperations } from "./operations";
@@ -20,7 +20,7 @@ const vmOf = (volume: Volume): ReactNode => volume.vm && <Reference kind="vm" id
 
 const columns: Column<Volume>[] = [
   ["Name", (volume): ReactNode => <Reference kind="volume" id={volume.id} name={volume.name} />],
-  ["State", (volume): ReactNode => <Status state={volume.state} />],
+  ["State", (volume): ReactNode => <ResourceStatus resource={volume} />],
   ["Size", (volume): ReactNode => gib(volume.size_gib)],
   ["VM", vmOf],
   ["Storage class", (volume): ReactNode => volume.migrated_to ?? volume.storage_class, "rare"],
@@ -73,7 +73,7 @@ export function VolumePage(): ReactNode {
           title={volume.name}
           parent={parent}
           summary={volume.description}
-          status={<Status state={volume.state} />}
+          status={<ResourceStatus resource={volume} />}
           actions={<OperationMenu name={volume.name} operations={volumeOperations(workspace, volume)} hasText />}
         >
           <Health resource={volume} />

@@ -50,12 +50,26 @@ func summary(ctx context.Context, s *rest.Server, r resource.Resource) (string, 
 	return a.Status.Message, err
 }
 
-func findCondition(s *rest.Server, ctx context.Context) (map[string]hcp.Condition, error) {
+func findCondition(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
 	since, err := stalledSince(ctx, s)
-	if since.IsZero() {
-		return nil, err
+	if since.IsZero() && err == nil {
+		return rest.Each(diagnose)(s, ctx)
 	}
-	return map[string]hcp.Condition{"": {Type: kind.ConditionUnobserved, Reason: reasonStalled, Message: stalled, Since: since}}, nil
+	return rest.ByID(map[string]hcp.Condition{"": {Type: kind.ConditionUnobserved, Reason: reasonStalled, Message: stalled, Since: since}}), err
+}
+
+func diagnose(_ context.Context, a alarms.Alarm, _ kind.Sight) ([]hcp.Condition, error) {
+	found := hcp.Condition{Type: hcp.ConditionNotEvaluated, Reason: a.Phase, Message: a.Status.Message}
+	switch a.Phase {
+	case alarms.OK:
+		return nil, nil
+	case alarms.Firing:
+		found.Type = alarms.Firing
+	}
+	if found.Since, _ = time.Parse(time.RFC3339, a.Status.Since); found.Since.IsZero() { // It has never been evaluated.
+		found.Since = a.CreatedAt
+	}
+	return []hcp.Condition{found}, nil
 }
 
 func findAttention(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {

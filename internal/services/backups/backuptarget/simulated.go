@@ -22,16 +22,22 @@ import (
 // below dir, so that the simulator's large and empty disks take no time.
 func SimulatedDriver(dir string) backend.Driver {
 	return backend.Driver{Service: Service, Open: func(c backend.Config) (backend.Backend, error) {
-		return simulatedTarget{root: folder{root: dir}}, checkOptions(c, nil, nil)
+		return simulatedTarget{root: folder{root: dir}, isDown: c.Options["down"] == "true"}, checkOptions(c, []string{"down"}, nil)
 	}}
 }
 
 type simulatedTarget struct {
 	stateless
-	root folder
+	root   folder
+	isDown bool // It fails its check, as the other simulated providers do with the option down.
 }
 
-func (simulatedTarget) Check(context.Context) (string, []string, error) { return "simulated", nil, nil }
+func (t simulatedTarget) Check(context.Context) (string, []string, error) {
+	if t.isDown {
+		return "", nil, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the provider is unreachable")
+	}
+	return "simulated", nil, nil
+}
 
 func (t simulatedTarget) repository(project hcp.ProjectID, key string) Repository {
 	return simulated{dir: filepath.Join(t.root.root, string(project)), ledger: ledgerOf(t.root, string(project), key)}

@@ -7,6 +7,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/backups"
 )
 
 // Area returns what the service adds to the API.
@@ -15,6 +16,12 @@ func Area(s *rest.Server) rest.Area {
 		Routes: slices.Concat(backupRoutes(s.Kinds), backupScheduleRoutes(s.Kinds), backupTargetRoutes()),
 		Before: map[string]string{"backups.restore": "graph.get"},
 		Amend:  rest.Limit("", "backup_schedules.update"), // Its selector and retention affect other VMs and their backups.
+		Conditions: map[string]rest.ConditionFinder{
+			backups.KindBackup: func(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
+				return backups.Diagnoser(ctx, s.Store, s.Clock.Now())
+			},
+			backups.KindSchedule: rest.Each(backups.DiagnoseSchedule),
+		},
 		Checks: []rest.Check{{Find: backupTrouble}},
 	}
 }

@@ -24,7 +24,7 @@ func Area(s *rest.Server) rest.Area {
 				return explainLost(s, ctx, x, r.ID)
 			},
 		},
-		Conditions:  map[string]rest.ConditionFinder{buckets.KindBucket: lostConditions},
+		Conditions:  map[string]rest.ConditionFinder{buckets.KindBucket: findLost},
 		KeepsAccess: []string{buckets.KindKey},
 		Checks:      []rest.Check{{Rank: rest.RankProvider, Find: orphanBucketTrouble}, {Rank: rest.RankProvider, Find: lostBucketTrouble}},
 	}

@@ -36,6 +36,11 @@ func lostConditions(s *rest.Server, ctx context.Context) (map[string]hcp.Conditi
 	return conditions, err
 }
 
+func findLost(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
+	lost, err := lostConditions(s, ctx)
+	return rest.ByID(lost), err
+}
+
 // explainLost adds a condition to the explanation of a bucket that is lost.
 func explainLost(s *rest.Server, ctx context.Context, x *hcp.Explanation, id string) error {
 	lost, err := lostConditions(s, ctx)

@@ -41,7 +41,11 @@ func Area(*rest.Server) rest.Area {
 		{Name: "project", Type: "string", Doc: "Name, ID or LRN. A deleted project is found only by its ID or LRN"},
 		{Name: "org", Type: "string", Doc: "Name, ID or LRN. A deleted organization is found only by its ID or LRN"},
 	}, tenant.Query...)
-	return rest.Area{Routes: []rest.Route{tenant, ops}, Checks: []rest.Check{{Rank: rest.RankAccounting, Find: costTrouble}}}
+	return rest.Area{
+		Routes:     []rest.Route{tenant, ops},
+		Conditions: map[string]rest.ConditionFinder{costs.KindBudget: rest.Each(costs.DiagnoseBudget)},
+		Checks:     []rest.Check{{Rank: rest.RankAccounting, Find: costTrouble}},
+	}
 }
 
 func costTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/services/databases/etcd"
 	"github.com/lotuscloud/hcp/internal/services/databases/member"
@@ -176,7 +178,9 @@ func (r *role) enforce(ctx context.Context, s *spec) error {
 	if member.IsAbsent(dataDir) {
 		return agent.Fault{Reason: "copying", Message: "the member is waiting for its copy of the primary's data", IsInProgress: true}
 	}
-	if err := r.loadSettings(ctx); err != nil {
+	if err := r.loadSettings(ctx); isStarting(err) {
+		return agent.Fault{Reason: "starting", Message: "PostgreSQL is starting or recovering; see the logs", IsInProgress: true}
+	} else if err != nil {
 		return err
 	}
 	if err := r.chores.Await(ctx, 5*time.Second, "Patroni to load its settings", s.isKnownToPatroni); err != nil {
@@ -187,4 +191,10 @@ func (r *role) enforce(ctx context.Context, s *spec) error {
 	}
 	r.update(func(st *state) { st.inForce = s })
 	return r.reconcile(ctx, s)
+}
+
+// isStarting reports whether an error says that the server takes no connections yet.
+func isStarting(err error) bool {
+	_, cannotConnect := errors.AsType[*pgconn.ConnectError](err)
+	return cannotConnect
 }

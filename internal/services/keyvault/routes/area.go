@@ -21,8 +21,9 @@ func Area(server *rest.Server) rest.Area {
 	}
 	s := handlers{server, keyvault.NewKeyring(server.Store, server.Sealer), new(keyvault.KeyFinder)}
 	return rest.Area{
-		Routes:  slices.Concat(s.keyRoutes(), s.secretRoutes(), s.restoreRoutes()),
-		Explain: map[string]rest.Explainer{keyvault.KindKey: s.explainKey, keyvault.KindSecret: s.explainRestored},
-		Checks:  []rest.Check{{Find: unreviewedRestore}, {Find: overdueRotations}},
+		Routes:     slices.Concat(s.keyRoutes(), s.secretRoutes(), s.restoreRoutes()),
+		Explain:    map[string]rest.Explainer{keyvault.KindKey: s.explainKey},
+		Conditions: map[string]rest.ConditionFinder{keyvault.KindKey: findForKeys, keyvault.KindSecret: findRestored},
+		Checks:     []rest.Check{{Find: unreviewedRestore}, {Find: overdueRotations}},
 	}
 }

@@ -1,8 +1,10 @@
 package routes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -49,7 +51,7 @@ func overdueRotations(s *rest.Server, ctx context.Context) ([]v1.Attention, erro
 	}}, nil
 }
 
-func (s handlers) explainKey(ctx context.Context, r resource.Resource, x *hcp.Explanation) error {
+func (s handlers) explainKey(_ context.Context, r resource.Resource, x *hcp.Explanation) error {
 	k, err := kind.Decode[keyvault.KeySpec, keyvault.KeyStatus](r)
 	switch {
 	case err != nil:
@@ -60,18 +62,35 @@ func (s handlers) explainKey(ctx context.Context, r resource.Resource, x *hcp.Ex
 		x.Summary = "the key works, but its rotation has been due since " + k.Status.NextRotationAt + "; " + whyOverdue
 		x.MayDo = append(x.MayDo, "run hcpctl key rotate "+k.ID+" to see the reason")
 	}
-	return s.explainRestored(ctx, r, x)
+	return nil
 }
 
-func (s handlers) explainRestored(ctx context.Context, r resource.Resource, x *hcp.Explanation) error {
+func findRestored(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
 	restore, err := keyvault.ReadRestore(ctx, s.Store)
-	if err == nil && restore.Doubts(r.Meta) {
-		x.Conditions = append(x.Conditions, hcp.Condition{
+	return func(r resource.Resource) ([]hcp.Condition, error) {
+		if !restore.Doubts(r.Meta) {
+			return nil, nil
+		}
+		return []hcp.Condition{{
 			Type:    "restored",
 			Reason:  "database_restored",
 			Message: "HCP's database was restored from a backup, which has undone any later change of the " + r.Kind + ", also new versions",
 			Since:   restore.At,
-		})
-	}
-	return err
+		}}, nil
+	}, err
+}
+
+func findForKeys(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
+	restored, err := findRestored(s, ctx)
+	return func(r resource.Resource) ([]hcp.Condition, error) {
+		found, restoredErr := restored(r)
+		k, err := kind.Decode[keyvault.KeySpec, keyvault.KeyStatus](r)
+		if err == nil && keyvault.IsOverdue(k, s.Clock.Now()) {
+			due, _ := time.Parse(time.RFC3339, k.Status.NextRotationAt) // IsOverdue has parsed it.
+			found = append(found, hcp.Condition{
+				Type: "rotation_overdue", Reason: "not_rotated", Message: "its rotation is overdue; " + whyOverdue, Since: due,
+			})
+		}
+		return found, cmp.Or(restoredErr, err)
+	}, err
 }

@@ -41,7 +41,7 @@ func Area(server *rest.Server) rest.Area {
 		FloatingIPs: func(ctx context.Context, project hcp.ProjectID) (map[hcp.VMID][]string, error) {
 			return networking.FloatingIPsByVM(ctx, netsync.Reader{Store: s.Store}, project)
 		},
-		VMConditions: s.firewallConditions,
+		FirewallConditions: s.firewallConditions,
 		Checks: []rest.Check{
 			{Rank: rest.RankProvider, Find: firewallTrouble},
 			{Rank: rest.RankProvider, Find: providerTrouble},

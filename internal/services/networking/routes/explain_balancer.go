@@ -18,6 +18,8 @@ func (s *handlers) explainLoadBalancer(ctx context.Context, r resource.Resource,
 	if err != nil || r.ObservedGeneration == 0 || r.State == hcp.ResourceDeleting {
 		return err
 	}
+	isOfMembers := func(c hcp.Condition) bool { return c.Type != hcp.ConditionUnobserved }
+	x.Conditions = slices.DeleteFunc(slices.Clone(x.Conditions), isOfMembers) // What follows is more recent.
 	members, err := networking.HealthOfMembers(ctx, netsync.Reader{Store: s.Store}, s.Setup, o)
 	if err != nil {
 		return err

@@ -43,11 +43,8 @@ func firewallTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error
 	return []v1.Attention{found}, err
 }
 
-func (s *handlers) firewallConditions(ctx context.Context, vm hcp.VM) ([]hcp.Condition, error) {
-	if !vm.HasFirewall() {
-		return nil, nil
-	}
-	state, err := networking.FirewallStateOf(ctx, netsync.Reader{Store: s.Store}, vm.ID)
+func (s *handlers) firewallConditions(ctx context.Context, vm hcp.VMID) ([]hcp.Condition, error) {
+	state, err := networking.FirewallStateOf(ctx, netsync.Reader{Store: s.Store}, vm)
 	if state.Fault == nil {
 		return nil, err
 	}

@@ -74,6 +74,20 @@ func (b *Broker) currentFault() *fault {
 
 const lossMessage = "the database of the messages has been lost, or replaced with another or an older one, so messages may be missing"
 
+// Outage returns a condition under the empty ID while no queue or topic takes messages, and otherwise nil.
+func (b *Broker) Outage() map[string]hcp.Condition {
+	c := hcp.Condition{Type: "not_serving"}
+	switch f := b.currentFault(); {
+	case f != nil:
+		c.Reason, c.Since, c.Message = "messages_unavailable", f.since, "HCP cannot use the database of the messages; ask the operator"
+	case b.isUsed.Load() && b.size.Load() > 0 && b.size.Load() >= b.limit.Load():
+		c.Reason, c.Since, c.Message = "service_bus_full", b.lastSurvey().at, "the service bus is full and refuses all sends; ask the operator"
+	default:
+		return nil
+	}
+	return map[string]hcp.Condition{"": c}
+}
+
 // Conditions returns what the owners of all queues and topics should know, under the empty ID.
 func (b *Broker) Conditions(ctx context.Context) (map[string]hcp.Condition, error) {
 	known, _, err := b.readIdentity(ctx)

@@ -56,12 +56,16 @@ func (s handlers) attention(_ *rest.Server, ctx context.Context) ([]v1.Attention
 	return s.broker.Attention(ctx)
 }
 
-func (s handlers) conditions(_ *rest.Server, ctx context.Context) (map[string]hcp.Condition, error) {
-	return s.broker.Conditions(ctx)
+func (s handlers) conditions(_ *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
+	if outage := s.broker.Outage(); outage != nil {
+		return rest.ByID(outage), nil
+	}
+	found, err := s.broker.Conditions(ctx)
+	return rest.ByID(found), err
 }
 
-func (s handlers) webhookConditions(*rest.Server, context.Context) (map[string]hcp.Condition, error) {
-	return s.broker.WebhookConditions(), nil
+func (s handlers) webhookConditions(*rest.Server, context.Context) (rest.Diagnosis, error) {
+	return rest.ByID(s.broker.WebhookConditions()), nil
 }
 
 func (s handlers) explain(ctx context.Context, r resource.Resource, x *hcp.Explanation) error {

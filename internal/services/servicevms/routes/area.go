@@ -1,4 +1,4 @@
-// Package routes adds service VMs to the system status.
+// Package routes adds service VMs to the system status, and their object storage to the health of archives.
 package routes
 
 import (
@@ -7,12 +7,28 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/internal/services/buckets"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
 // Area returns what the service adds to the API.
-func Area(*rest.Server) rest.Area { return rest.Area{Checks: []rest.Check{{Find: trouble}}} }
+func Area(s *rest.Server) rest.Area {
+	area := rest.Area{Checks: []rest.Check{{Find: trouble}}, Conditions: map[string]rest.ConditionFinder{}}
+	for _, k := range s.Kinds {
+		if isArchive := len(k.CopyOf) > 0 && k.HasParts(); isArchive {
+			area.Conditions[k.Name] = findForArchives
+		}
+	}
+	return area
+}
+
+// findForArchives doubts all archives while the provider of their buckets cannot be checked.
+func findForArchives(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
+	ofBuckets, err := netsync.Diagnose(ctx, s.Store, buckets.KindBucket)
+	return rest.ByID(ofBuckets), err
+}
 
 func trouble(s *rest.Server, ctx context.Context) (found []v1.Attention, _ error) {
 	add := func(reason, message, hint string) {
@@ -29,5 +45,9 @@ func trouble(s *rest.Server, ctx context.Context) (found []v1.Attention, _ error
 	} else if census.Silent > 0 {
 		add("members_silent", message, hint)
 	}
-	return found, err
+	if err != nil {
+		return nil, err
+	}
+	managed, err := managedTrouble(s, ctx, census)
+	return append(found, managed...), err
 }

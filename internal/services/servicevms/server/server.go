@@ -25,9 +25,18 @@ func Service() service.Service { return service.Service{Open: open} }
 
 func open(d service.Deps) (service.Instance, error) {
 	l := &listener{Deps: d, hub: servicevms.NewHub(d.Store, d.Sealer, d.Clock)}
+	follower := &servicevms.StoreFollower{Hub: l.hub, Providers: d.Providers}
+	followStore := func(ctx context.Context) (more bool, _ error) {
+		if isObserving, err := d.IsObserving(ctx); err != nil || isObserving {
+			return false, err
+		}
+		return false, follower.Step(ctx)
+	}
 	return service.Instance{
-		Shared:  l.hub,
-		Workers: []service.StartWorker{l.start},
+		Shared: l.hub,
+		Workers: []service.StartWorker{
+			l.start, service.OnLeader(servicevms.ObserveEvery, "failed to pass on the address of the object storage", followStore),
+		},
 		Measure: l.hub.Measure,
 		DevRecords: func(context.Context) ([]persistence.Record, error) {
 			return []persistence.Record{servicevms.SimulateIn("local")}, nil

@@ -27,6 +27,23 @@ func (s *Service) Status(ctx context.Context, r resource.Resource) (v1.Subscript
 	return s.statusOf(ctx, sub)
 }
 
+// Conditions returns what keeps a subscription's notifications from being delivered.
+func (s *Service) Conditions(ctx context.Context, r resource.Resource) ([]hcp.Condition, error) {
+	status, err := s.Status(ctx, r)
+	found := hcp.Condition{Type: "undelivered", Reason: string(status.State), Message: status.Reason, Since: r.UpdatedAt}
+	switch status.State {
+	case v1.SubscriptionSuspended, v1.SubscriptionFailing:
+	case v1.SubscriptionRateLimited:
+		found.Type = "delayed"
+	default:
+		return nil, err
+	}
+	if status.FailingSince != nil {
+		found.Since = *status.FailingSince
+	}
+	return []hcp.Condition{found}, err
+}
+
 // Explain returns the status as a sentence.
 func (s *Service) Explain(ctx context.Context, r resource.Resource) (string, error) {
 	status, err := s.Status(ctx, r)

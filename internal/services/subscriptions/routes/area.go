@@ -6,7 +6,9 @@ import (
 	"maps"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify"
@@ -31,7 +33,12 @@ func Area(server *rest.Server) rest.Area {
 		Routes:      append(s.subscriptionRoutes(subscriptions.Name), s.subscriptionRoutes(subscriptions.OperatorName)...),
 		Before:      map[string]string{"subscriptions.status": "graph.get"},
 		Explain:     map[string]rest.Explainer{subscriptions.Name: s.explainSubscription, subscriptions.OperatorName: s.explainSubscription},
+		Conditions:  map[string]rest.ConditionFinder{subscriptions.Name: s.findConditions, subscriptions.OperatorName: s.findConditions},
 		KeepsAccess: []string{subscriptions.Name},
 		Checks:      []rest.Check{{Find: failing}},
 	}
+}
+
+func (s *handlers) findConditions(_ *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
+	return func(r resource.Resource) ([]hcp.Condition, error) { return s.Notifier.Conditions(ctx, r) }, nil
 }

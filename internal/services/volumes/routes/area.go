@@ -2,6 +2,7 @@
 package routes
 
 import (
+	"context"
 	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -23,7 +24,12 @@ func Area(*rest.Server) rest.Area {
 			"volumes.create":       func(r *rest.Route) { r.JobKinds = volumes.Kind().JobKinds() },
 			"ops.clusters.orphans": func(r *rest.Route) { r.Handle = withOrphanVolumes(r.Handle) },
 		},
+		Conditions:   map[string]rest.ConditionFinder{volumes.KindVolume: findConditions, volumes.KindSnapshot: findConditions},
 		JobAnswers:   []any{v1.AcceptedVolume{}},
 		CheckCluster: orphanVolumeTrouble,
 	}
+}
+
+func findConditions(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
+	return volumes.Diagnoser(ctx, s.Store)
 }

@@ -83,10 +83,25 @@ func listVolumes(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	rows, err := volumes.List(c.Ctx, s.Store, c.Project.ID, page)
+	views, examiner := map[hcp.VolumeID]hcp.VolumeView{}, s.NewExaminer()
+	for i := 0; err == nil && i < len(rows); i++ {
+		views[rows[i].ID], err = examinedView(c.Ctx, examiner, rows[i])
+	}
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.Paged(c, filter, rows, page.Limit, volumes.Found.Position, volumes.Found.View)
+	return rest.Paged(c, filter, rows, page.Limit, volumes.Found.Position, func(f volumes.Found) hcp.VolumeView { return views[f.ID] })
+}
+
+// examinedView adds what is known of an independent volume's cluster to its health.
+func examinedView(ctx context.Context, examiner *rest.Examiner, f volumes.Found) (hcp.VolumeView, error) {
+	view := f.View()
+	if f.Resource == nil {
+		return view, nil
+	}
+	examined, err := examiner.Examine(ctx, *f.Resource)
+	view.SetHealth(view.Assessment().Or(examined.Shared.Assessment()))
+	return view, err
 }
 
 func getVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
@@ -94,7 +109,11 @@ func getVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	return rest.OK(f.View())
+	view, err := examinedView(c.Ctx, s.NewExaminer(), f)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	return rest.OK(view)
 }
 
 func createIndependentVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {

@@ -1,0 +1,74 @@
+package backups
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// Diagnoser returns a function that finds the conditions of a backup. That reads each repository's record once.
+func Diagnoser(ctx context.Context, store persistence.Store, now time.Time) (func(resource.Resource) ([]hcp.Condition, error), error) {
+	targets, err := backuptarget.List(ctx, store)
+	isFailing, known := map[string]bool{}, repositories{}
+	for _, t := range targets {
+		isFailing[t.ID] = t.Health.State == backend.Failing
+	}
+	return func(r resource.Resource) ([]hcp.Condition, error) {
+		b, err := kind.Decode[Spec, Status](r)
+		if err != nil {
+			return nil, err
+		}
+		p := b.Status.Private
+		repository := known.of(b)
+		if repository.Target == "" {
+			if repository, _, err = catalog.ReadRepository(ctx, store, p.Target, p.Project); err != nil {
+				return nil, err
+			}
+			known[repository.ID()] = repository
+		}
+		isUnscanned := repository.ScanError != "" && now.Sub(repository.UnscannedSince) > unscannedGrace
+		return diagnose(b, repository, isFailing[p.Target] || isUnscanned), nil
+	}, err
+}
+
+func diagnose(b Backup, r catalog.Repository, isUnreachable bool) (found []hcp.Condition) {
+	add := func(conditionType, reason, message string) {
+		found = append(found, hcp.Condition{Type: conditionType, Reason: reason, Message: message, Since: b.UpdatedAt})
+	}
+	p := b.Status.Private
+	switch {
+	case r.IsMissing:
+		add("unusable", "repository_missing", "its repository is missing on the backup target, or cannot be opened; ask the operator")
+	case len(b.Status.KeyMissing) > 0 && !b.Status.Usable:
+		add("unusable", "key_missing", "the project lacks the keys of its disks")
+	case !b.Status.Usable || r.CannotRestore(p.Backup):
+		add("unusable", "damaged", "it cannot be restored, because some of its data is damaged or gone")
+	case len(b.Status.KeyMissing) > 0:
+		add("key_missing", "key_missing", "the project lacks the keys of the disks "+strings.Join(b.Status.KeyMissing, ", "))
+	case r.IsDamaged() && !p.VerifiedFrom.After(r.DamagedAt):
+		add("backup_unverified", "repository_damaged", "its repository is damaged, and it has not been read since; run hcpctl backup verify")
+	case r.MayLackChanges(p.Backup):
+		add("backup_unverified", "changes_missed", "it may lack changes that the hypervisor did not report; take a new backup")
+	}
+	if isUnreachable {
+		add(hcp.ConditionUnobserved, netsync.ReasonProviderUnavailable, "HCP cannot read its backup target; ask the operator")
+	}
+	return found
+}
+
+// DiagnoseSchedule returns the conditions of a schedule. One that is paused has none.
+func DiagnoseSchedule(_ context.Context, o Schedule, _ kind.Sight) ([]hcp.Condition, error) {
+	if o.Spec.Paused || o.Status.LastError == "" {
+		return nil, nil
+	}
+	return []hcp.Condition{{Type: "backup_failed", Reason: "run_failed", Message: o.Status.LastError, Since: o.UpdatedAt}}, nil
+}
