@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -14,19 +15,30 @@ import (
 
 // ReapplyArgs are the arguments of the verb reapply.
 type ReapplyArgs struct {
-	Overwrite bool `json:"overwrite,omitempty" doc:"Replace the routes, targets, policies and certificates that differ from HCP's, and remove those that HCP does not know"`
+	Overwrite bool `json:"overwrite,omitempty" doc:"Replace the routes, targets and policies that differ from HCP's, and remove those that HCP does not know"`
+
+	DropCertificates []string `json:"drop_certificates,omitempty" maxItems:"1000" doc:"The IDs of the certificates whose private keys overwrite may delete from the members, or all"`
 }
+
+// allCertificates in DropCertificates also stands for those that no member has reported.
+const allCertificates = "all"
 
 // compareSettings keeps a restored store from undoing a newer restriction, and from dropping the only copy of a key.
 func compareSettings(ctx context.Context, b *LoadBalancer) error {
 	var stored balancer.Digests
 	view, changeErr := role().Change(ctx, b.Job, b.ID, func(to *desired) { stored = to.Config.Digests() })
 	witness, lostUntil, err := view.LostChanges(ctx, b.Job.Store)
-	if err := cmp.Or(changeErr, err); err != nil || lostUntil.IsZero() || kind.ArgsOf[ReapplyArgs](*b).Overwrite {
+	if err := cmp.Or(changeErr, err); err != nil || lostUntil.IsZero() {
 		return err
 	}
 	newer := statusOf(witness).Settings
-	if newer == nil || witness.Applied != witness.Received {
+	if witness.Applied != witness.Received {
+		newer = nil
+	}
+	if kind.ArgsOf[ReapplyArgs](*b).Overwrite {
+		return checkKeys(ctx, b, view, stored, newer)
+	}
+	if newer == nil {
 		return hcp.Errorf(hcp.CodeConflict, "members_down", "no member reports its newest settings, so HCP cannot tell what it would undo").
 			WithHint("wait for a member; or check the routes, policies and certificates, and run reapply with overwrite")
 	}
@@ -40,6 +52,36 @@ func compareSettings(ctx context.Context, b *LoadBalancer) error {
 	}
 	return hcp.Errorf(hcp.CodeConflict, "settings_differ", "reapply would %s", strings.Join(differences, ", ")).
 		WithHint("update or delete what is outdated in HCP, run reapply with overwrite, and then create again what it has removed")
+}
+
+// checkKeys refuses to delete a private key that only the members have, unless the request names its certificate. newer is
+// nil if their settings are unknown.
+func checkKeys(ctx context.Context, b *LoadBalancer, view servicevms.View, stored, newer balancer.Digests) error {
+	dropped := kind.ArgsOf[ReapplyArgs](*b).DropCertificates
+	mayHaveKeys := slices.ContainsFunc(view.Members, func(m servicevms.Member) bool { return m.Health != servicevms.Lost })
+	if !mayHaveKeys || slices.Contains(dropped, allCertificates) {
+		return nil
+	}
+	if newer == nil {
+		return hcp.Errorf(hcp.CodeConflict, "members_down", "no member reports its certificates, and they may have the only copy of a key").
+			WithHint("wait for a member; or set drop_certificates to all, which deletes every key that HCP does not have")
+	}
+	var unnamed []string
+	for _, id := range stored.LackedCertificates(newer) {
+		c, err := kind.Get[CertificateSpec, CertificateStatus](ctx, b.Job.Store, b.Project, KindCertificate, id)
+		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
+			return err
+		}
+		isRenewable := err == nil && !c.Spec.isUploaded()
+		if !isRenewable && !slices.Contains(dropped, id) {
+			unnamed = append(unnamed, servicevms.Printable(id))
+		}
+	}
+	if len(unnamed) == 0 {
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, "only_copy", "reapply would delete the private keys of these certificates, which HCP does not have: %s",
+		strings.Join(unnamed, ", ")).WithHint("upload them again, or name those that you can do without in drop_certificates")
 }
 
 // shorten bounds a list of differences, but keeps each removal of a certificate, whose key may be the only copy.

@@ -4,11 +4,15 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 )
 
 // Digests identify the settings of a Config by what users call them. They tell a restored store what it would undo.
 type Digests map[string]string
+
+const certificatePrefix = "certificate "
 
 // Digests leaves out what passes by itself, such as a purge or a challenge. It is never empty.
 func (c Config) Digests() Digests {
@@ -35,7 +39,7 @@ func (c Config) Digests() Digests {
 		}
 	}
 	for id, certificate := range c.Certificates {
-		add("certificate "+id, certificate.Chain)
+		add(certificatePrefix+id, certificate.Chain)
 	}
 	if c.Shield != nil {
 		add("the WAF policy", c.Shield)
@@ -60,4 +64,16 @@ func (d Digests) Compare(inForce Digests) (changes []string) {
 	}
 	slices.Sort(changes)
 	return changes
+}
+
+// LackedCertificates returns the IDs of the certificates in force that these settings do not have under any ID.
+func (d Digests) LackedCertificates(inForce Digests) (ids []string) {
+	has := slices.Collect(maps.Values(d))
+	for name, digest := range inForce {
+		if id, isCertificate := strings.CutPrefix(name, certificatePrefix); isCertificate && !slices.Contains(has, digest) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
