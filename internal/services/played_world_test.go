@@ -136,8 +136,10 @@ func (w *playedWorld) awaitConditions(types ...string) {
 }
 
 // enroll gives each new VM an agent with its seed.
-func (w *playedWorld) enroll(machines []simapi.ListedEntry) {
-	r, err := w.kind.Reveal(w.t.Context(), w.Store, w.Sealer(), w.owner())
+func (w *playedWorld) enroll(machines []simapi.ListedEntry) { w.enrollMembersOf(w.owner(), machines) }
+
+func (w *playedWorld) enrollMembersOf(owner resource.Resource, machines []simapi.ListedEntry) {
+	r, err := w.kind.Reveal(w.t.Context(), w.Store, w.Sealer(), owner)
 	w.must(err)
 	declared, err := w.kind.DeclaredParts(r)
 	w.must(err)

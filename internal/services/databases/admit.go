@@ -97,8 +97,14 @@ func admitExtensions(engine contract.Engine, names []string) error {
 }
 
 func prepare(ctx context.Context, d *Database, env kind.Env) error {
-	if err := group().Prepare(ctx, d, env); err != nil || d.Stored != nil {
+	if err := group().Prepare(ctx, d, env); err != nil {
 		return err
+	}
+	if d.Stored != nil {
+		if d.Status.Archive != "" {
+			servicevms.WarnOfRetention(d, d.Stored.BackupRetentionDays, d.Spec.BackupRetentionDays)
+		}
+		return nil
 	}
 	if _, _, err := backend.Find(ctx, env.Store, objectstore.Service); err != nil && !d.Spec.NoBackups {
 		return hcp.AsError(err).WithHint("backups need object storage; ask the operator to add it, or set no_backups")
@@ -152,7 +158,7 @@ func prepareRestore(ctx context.Context, d *Database, env kind.Env) error {
 		d.Warn("the archive is only known to reach %s, and the restore fails unless it reaches restore_time",
 			cmp.Or(has.RestorableUntil, "its last base backup"))
 	}
-	d.Status.Private.Source = source.ID
+	d.Status.Private.Source, d.Status.Private.SourceDatabase = source.ID, source.Spec.Database
 	env.ConnectUntilCreated(source.ID)
 	return nil
 }

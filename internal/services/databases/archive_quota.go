@@ -3,6 +3,8 @@ package databases
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -11,11 +13,13 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-const verbGrow = "grow"
+const (
+	verbGrow         = "grow"
+	largestBucketGiB = 1 << 20
+)
 
 // quotaFor leaves as much room for the log and the next base backup as the present ones take.
 func quotaFor(volumeGiB int, backups []Backup) int64 {
-	const largestBucketGiB = 1 << 20
 	var bytes int64
 	for _, b := range backups {
 		bytes += b.Bytes
@@ -24,19 +28,35 @@ func quotaFor(volumeGiB int, backups []Backup) int64 {
 }
 
 // neededQuota is zero for an archive that gets nothing more.
-func neededQuota(ctx context.Context, store persistence.Store, a *Archive) (int64, error) {
-	switch d, err := kind.Get[Spec, Status](ctx, store, a.Project, KindDatabase, a.Spec.Database); {
+func neededQuota(ctx context.Context, see kind.Sight, a *Archive) (int64, error) {
+	switch d, err := kind.Get[Spec, Status](ctx, see.Store, a.Project, KindDatabase, a.Spec.Database); {
 	case hcp.IsCode(err, hcp.CodeNotFound):
 		return 0, nil
 	case err != nil || d.Status.Archive != a.ID:
 		return 0, err
 	default:
-		return quotaFor(d.Status.AllocatedGiB, a.Status.Backups), nil
+		return max(quotaFor(d.Status.AllocatedGiB, a.Status.Backups), quotaForContents(ctx, see, d, a)), nil
 	}
 }
 
+// quotaForContents covers the log, which grows with the rate of writes and which no member measures. The object storage is
+// asked only while the database cannot write to it, and the members keep their log meanwhile.
+func quotaForContents(ctx context.Context, see kind.Sight, d Database, a *Archive) int64 {
+	cannotWrite := func(c hcp.Condition) bool { return c.Type == "archive_behind" || c.Type == "backup_failed" }
+	if !slices.ContainsFunc(d.Conditions, cannotWrite) {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	bytes, err := kind.Instance[buckets.Contents](see.Services).StoredBytes(ctx, a.PartID(servicevms.SlotBucket))
+	if err != nil { // The storage is down, not full, and the database's condition says so.
+		return 0
+	}
+	return min(2*(bytes>>30+1), largestBucketGiB)
+}
+
 func observeQuota(ctx context.Context, a *Archive, see kind.Sight, found *kind.Finding) error {
-	needed, err := neededQuota(ctx, see.Store, a)
+	needed, err := neededQuota(ctx, see, a)
 	if needed > max(a.Spec.QuotaGiB, a.Status.GrownGiB) {
 		found.Repair = &kind.Repair{Verb: verbGrow, Reason: "storage_low"}
 		servicevms.Note(found, "storage_low", "archive_small", fmt.Sprintf("it grows to %d GiB if the quota bucket_gib allows", needed))
@@ -46,7 +66,7 @@ func observeQuota(ctx context.Context, a *Archive, see kind.Sight, found *kind.F
 
 func growVerb() kind.Verb[ArchiveSpec, ArchiveStatus] {
 	plan := func(ctx context.Context, a *Archive) error {
-		needed, err := neededQuota(ctx, a.Job.Store, a)
+		needed, err := neededQuota(ctx, kind.Sight{Store: a.Job.Store, Services: a.Job.Services}, a)
 		a.Status.GrownGiB = max(a.Status.GrownGiB, needed)
 		return err
 	}

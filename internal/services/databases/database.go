@@ -79,6 +79,8 @@ type private struct {
 	Group       servicevms.State `json:"group"`
 	Source      string           `json:"source,omitempty"` // the archive that restore_from meant
 	IsBackingUp bool             `json:"backing_up,omitempty"`
+	// SourceDatabase is the database of Source, whose primary expires its backups.
+	SourceDatabase string `json:"source_database,omitempty"`
 	// IsArchived is set while it refuses clients, and its archive has the last commit.
 	IsArchived bool `json:"archived,omitempty"`
 	// Accepted are the last parameters that the members have applied.
@@ -143,10 +145,10 @@ func Kind() kind.Kind {
 		},
 
 		Parts: g.Parts, CheckSpare: g.CheckSpare, ForcesParts: true,
-		Create:       append(g.Create(), configureStep(), step{Name: "create_archive", Children: firstArchive, Independent: true}),
+		Create:       createSteps(),
 		Update:       slices.Concat(g.Grow(), []step{shrinkStep()}, g.Roll(), []step{configureStep(), g.Publish()}),
 		BeforeDelete: closingSteps(),
-		Delete:       g.Delete(),
+		Delete:       deleteSteps(),
 		Verbs:        append(verbs(), g.Verbs()...),
 
 		Observe: observe, ObserveEvery: servicevms.ObserveEvery,

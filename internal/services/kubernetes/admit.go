@@ -16,6 +16,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/internal/services/kubernetes/k8s"
 	"github.com/lotuscloud/hcp/internal/services/networking"
+	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -74,6 +75,9 @@ func prepare(ctx context.Context, c *Cluster, env kind.Env) error {
 		return err
 	}
 	if c.Stored != nil {
+		if c.Status.Archive != "" {
+			servicevms.WarnOfRetention(c, c.Stored.BackupRetentionDays, c.Spec.BackupRetentionDays)
+		}
 		return checkNodeVersions(ctx, env.Store, c)
 	}
 	if _, _, err := backend.Find(ctx, env.Store, objectstore.Service); err != nil && !c.Spec.NoBackups {

@@ -97,6 +97,9 @@ func (p *Provisioner) serve(ctx context.Context, c Cluster, m *memory) error {
 	if err == nil {
 		err = p.dropAbandonedRestore(ctx, c.ID, view)
 	}
+	if err == nil {
+		err = p.releaseBackups(ctx, c.ID, view)
+	}
 	if err != nil || bytes.Equal(m.settled, view.Leader().Status) && now.Sub(m.settledAt).Abs() < servicevms.ObserveEvery {
 		return err
 	}

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -138,10 +139,44 @@ func fetchBackup(ctx context.Context, c *Cluster) error {
 		}
 		restore = *to.Config.Restore
 	})
+	if err == nil && a.Spec.Cluster != c.ID {
+		err = holdBackup(ctx, c.Job, a.Spec.Cluster, restore.Backup)
+	}
 	if err := cmp.Or(err, awaitResults(c.Job, view, "restore", restore.Phase(), c.Spec.Members)); err != nil {
 		return err
 	}
 	c.Status.Private.Restore.Backup = restore.Backup
+	return nil
+}
+
+// holdLabel, followed by the ID of a job, is the label of a group whose documents hold a backup for that job.
+const holdLabel = "held-by-"
+
+// holdBackup keeps another cluster from expiring one of its backups, until releaseBackups finds that the job has ended.
+func holdBackup(ctx context.Context, job *kind.Job, cluster, backup string) error {
+	return role().Send(ctx, job, cluster, func(to *desired) {
+		if to.Config.HeldBackups == nil {
+			to.Config.HeldBackups = map[string]string{}
+		}
+		to.Config.HeldBackups[string(job.ID)], to.Labels[holdLabel+string(job.ID)] = backup, backup
+	})
+}
+
+// releaseBackups ends the holds of the jobs that have ended, in whatever way.
+func (p *Provisioner) releaseBackups(ctx context.Context, cluster string, view servicevms.View) error {
+	for label := range view.Labels {
+		id, isHold := strings.CutPrefix(label, holdLabel)
+		if !isHold {
+			continue
+		}
+		err := p.editAfterJob(ctx, cluster, id, func(to *desired) {
+			delete(to.Config.HeldBackups, id)
+			delete(to.Labels, label)
+		})
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -207,12 +242,17 @@ func (p *Provisioner) dropAbandonedRestore(ctx context.Context, cluster string, 
 	if restored := countRestored(view); id == "" || 0 < restored && restored < len(view.Members) {
 		return nil
 	}
+	return p.editAfterJob(ctx, cluster, id, func(to *desired) { dropRestore(to, id) })
+}
+
+// editAfterJob edits a cluster's documents if a job has ended.
+func (p *Provisioner) editAfterJob(ctx context.Context, cluster, id string, edit func(*desired)) error {
 	if isObserving, err := p.IsObserving(ctx); err != nil || isObserving {
 		return err
 	}
 	job, err := p.Store.GetJob(ctx, "", hcp.JobID(id))
 	if job.State.Final() || hcp.IsCode(err, hcp.CodeNotFound) {
-		_, err = role().Edit(ctx, p.Hub, cluster, func(to *desired) { dropRestore(to, id) })
+		_, err = role().Edit(ctx, p.Hub, cluster, edit)
 	}
 	return err
 }

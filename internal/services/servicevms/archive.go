@@ -106,3 +106,10 @@ func (stored Retention) CheckKeeps(members Retention, archiveNoun string) error 
 	}
 	return nil
 }
+
+// WarnOfRetention says what an update from one retention to another deletes.
+func WarnOfRetention[S, T any](o *kind.Object[S, T], storedDays, days int) {
+	if days < storedDays {
+		o.Warn("backup_retention_days falls from %d to %d, so the backups that are older than that will be deleted", storedDays, days)
+	}
+}

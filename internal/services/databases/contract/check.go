@@ -63,3 +63,12 @@ func (c Config) Bucket() string {
 	}
 	return c.Backups.Bucket
 }
+
+// ExpiresAfter returns the age at which the backups in a bucket expire. mayExpire is false while a restore may be reading
+// them, and for a bucket that is no longer that of Backups.
+func (c Config) ExpiresAfter(bucket string) (days int, mayExpire bool) {
+	if c.Backups == nil || c.Backups.Bucket != bucket || len(c.Readers) > 0 {
+		return 0, false
+	}
+	return c.Backups.RetentionDays, true
+}

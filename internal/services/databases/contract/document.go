@@ -21,6 +21,8 @@ type Config struct {
 	IsSynchronous bool              `json:"synchronous,omitempty"`
 	Parameters    map[string]string `json:"parameters,omitempty"`
 	Backups       *Backups          `json:"backups,omitempty"`
+	// Readers has the IDs of the databases that are being restored from Backups. Nothing expires while there is one.
+	Readers []string `json:"readers,omitempty"`
 
 	// Users has the Engine.Verifier of each user, including Admin. One that is not listed cannot log in, and keeps its objects.
 	Users map[string]string `json:"users"`

@@ -193,7 +193,7 @@ func (r *role) addBackup(ctx context.Context, s *spec, previous backup) error {
 		return err
 	}
 	// The backup may not fit while expired ones fill the bucket.
-	if err := expire(ctx, s, previous); err != nil {
+	if err := r.expire(ctx, s, previous); err != nil {
 		return err
 	}
 	if _, err := pgbackrest(ctx, ownRepository, "backup", "--type=full", "--no-expire-auto"); err != nil {
@@ -203,7 +203,7 @@ func (r *role) addBackup(ctx context.Context, s *spec, previous backup) error {
 	if err != nil {
 		return err
 	}
-	if err := expire(ctx, s, added); err != nil {
+	if err := r.expire(ctx, s, added); err != nil {
 		return err
 	}
 	_, err = r.newestBackup(ctx, s)
@@ -227,11 +227,13 @@ func createRepository(ctx context.Context) error {
 }
 
 // expire keeps everything while the newest backup is damaged, because only older ones have the data.
-func expire(ctx context.Context, s *spec, newest backup) (err error) {
-	if newest.damage == nil {
-		days := fmt.Sprint("--repo1-retention-full=", s.Backups.RetentionDays)
-		_, err = pgbackrest(ctx, ownRepository, "expire", "--repo1-retention-full-type=time", days)
+// It reads the newest document, because a restore may have begun, or the retention may have grown, since the backup did.
+func (r *role) expire(ctx context.Context, s *spec, newest backup) error {
+	days, mayExpire := r.current().spec.ExpiresAfter(s.Bucket())
+	if !mayExpire || newest.damage != nil {
+		return nil
 	}
+	_, err := pgbackrest(ctx, ownRepository, "expire", "--repo1-retention-full-type=time", fmt.Sprint("--repo1-retention-full=", days))
 	return err
 }
 

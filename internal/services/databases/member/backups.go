@@ -53,6 +53,10 @@ func (r *role) takeCustody(st *state) {
 	if st.custody == nil && backups != nil && st.term != "" && st.term == st.reconciledTerm {
 		c := &custody{repository: backups.Repository, term: st.term, since: r.Clock.Now(), chores: NewChores(r.Clock, r.Log)}
 		c.Archive = r.openArchive(st.spec, c.repository)
+		c.MayExpire = func(retention time.Duration) bool {
+			days, mayExpire := r.current().spec.ExpiresAfter(c.repository.Bucket)
+			return mayExpire && time.Duration(days)*24*time.Hour <= retention
+		}
 		c.ctx, c.end = context.WithCancel(context.Background())
 		st.custody = c
 	}

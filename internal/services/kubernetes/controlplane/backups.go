@@ -73,7 +73,7 @@ func (r *role) prune(ctx context.Context, repository snapshots.Repository, older
 		return nil
 	}
 	for _, name := range snapshots.Expired(older, s.Backups.RetentionDays, r.clk.Now()) {
-		if s.Restore != nil && s.Restore.Backup == name {
+		if r.current().spec.IsRestoring(name) {
 			continue
 		}
 		if err := repository.Delete(ctx, name); err != nil {

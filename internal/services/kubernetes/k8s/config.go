@@ -5,6 +5,8 @@ package k8s
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -49,6 +51,8 @@ type Config struct {
 
 	Backups *Backups `json:"backups,omitempty"`
 	Restore *Restore `json:"restore,omitempty"`
+	// HeldBackups has the names of those that other clusters are restoring, by the ID of their job. They do not expire.
+	HeldBackups map[string]string `json:"held_backups,omitempty"`
 
 	Pools  map[string]Pool `json:"pools,omitempty"` // by ID
 	Addons []Addon         `json:"addons,omitempty"`
@@ -86,6 +90,11 @@ type Backups struct {
 	RetentionDays int        `json:"retention_days"`
 	// Request asks for one more now, and is its key in Status.Results.
 	Request string `json:"request,omitempty"`
+}
+
+// IsRestoring reports whether this cluster or another is restoring a backup.
+func (c Config) IsRestoring(backup string) bool {
+	return c.Restore != nil && c.Restore.Backup == backup || slices.Contains(slices.Collect(maps.Values(c.HeldBackups)), backup)
 }
 
 // Restore replaces the data of all members. Each member reports each of its two phases in Status.Results.

@@ -51,6 +51,8 @@ type Archive struct {
 	Passphrase string
 	Source     Source
 	Clock      clock.Clock
+	// MayExpire, if set, confirms a retention before each deletion, because an expiry can wait for hours behind a backup.
+	MayExpire func(retention time.Duration) bool
 
 	transferred atomic.Int64
 	baseMu      sync.Mutex // admits one backup, expiry or verification.
@@ -263,6 +265,9 @@ func (a *Archive) Expire(ctx context.Context, retention time.Duration) error {
 	cutoff := slices.MinFunc([]time.Time{a.Clock.Now().Add(-retention), s.VerifiedAt}, time.Time.Compare)
 	expired := a.entries().expired(cutoff)
 	for _, e := range expired {
+		if a.MayExpire != nil && !a.MayExpire(retention) {
+			break
+		}
 		if err := a.remove(ctx, e); err != nil {
 			return err
 		}

@@ -37,6 +37,19 @@ func TestEveryTimeOfTheRetentionStaysRestorable(t *testing.T) {
 	}
 }
 
+func TestAnExpiryStopsWhenItsRetentionIsWithdrawn(t *testing.T) {
+	w, a := newWorld(t)
+	w.live(a, 96)
+	w.must(w.verify(a))
+	a.MayExpire = func(time.Duration) bool { return false }
+	w.must(a.Expire(t.Context(), day))
+	w.wantRestored(w.now.Add(-3 * day))
+
+	a.MayExpire = func(retention time.Duration) bool { return retention == day }
+	w.must(a.Expire(t.Context(), day))
+	w.wantRejected(w.now.Add(-3*day), "before the oldest backup")
+}
+
 func TestNothingExpiresForBackupsThatAreNotVerified(t *testing.T) {
 	w, a := newWorld(t)
 	w.live(a, 72)
