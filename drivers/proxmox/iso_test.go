@@ -77,6 +77,19 @@ func TestISOImportSkipsADeadNodeAndOfflineStorage(t *testing.T) {
 	l.refuse(err, hcp.CodeInvalidRequest, "invalid_image")
 }
 
+func TestTheProbeWarnsOfALocalISOUnderHA(t *testing.T) {
+	l := newLab(t, proxmoxtest.Options{}, nil)
+	spec, ref := l.made()
+	l.until(func() bool { return l.listed(ref) })
+	l.oob("ha", ref)
+	iso := l.importISO("one")
+	l.expectWarnings()
+	l.setISO(spec.VM, ref, iso, false)
+	l.expectWarnings("VM " + ref.ID + " has an ISO image on the local storage local, so the HA manager cannot migrate it; eject the image")
+	l.setISO(spec.VM, ref, "", false)
+	l.expectWarnings()
+}
+
 func TestVMMigratesOnlyWithASharedISO(t *testing.T) {
 	l := newSSHLab(t)
 	spec, ref := l.vmWith(func(*drivers.Spec) {})

@@ -50,7 +50,7 @@ func (d *Driver) Probe(ctx context.Context) (hcp.ClusterInfo, error) {
 	d.warn(wrong)
 	info := hcp.ClusterInfo{Version: "Proxmox VE " + version.Version, SettleTime: settleTime, ProbedAt: d.now(), ClockSkew: d.skew(ctx, nodes, looks)}
 	d.inspectTemplates(ctx, found, &info)
-	info.Warnings = slices.Concat(d.nodeWarnings(found), d.volumeWarnings(ctx, found), info.Warnings)
+	info.Warnings = slices.Concat(d.nodeWarnings(found), d.volumeWarnings(ctx, found), d.isoWarnings(ctx, found), info.Warnings)
 	shared := map[string]bool{}
 	canImport := false
 	bridges := map[string][]string{}

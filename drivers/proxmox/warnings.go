@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -70,6 +71,49 @@ func (d *Driver) volumeWarnings(ctx context.Context, found survey) (warnings []s
 	}
 	slices.Sort(warnings)
 	return warnings
+}
+
+// isoWarnings names the HA-managed VMs with an imported ISO on local storage, which is the default for those.
+func (d *Driver) isoWarnings(ctx context.Context, found survey) (warnings []string) {
+	ctx, cancel := d.briefly(ctx)
+	defer cancel()
+	var atRisk []resource
+	hasISOs := map[string]bool{} // by node; a node without any saves a request for each of its VMs
+	for _, r := range found.resources {
+		if r.Type != "qemu" || r.HAState == "" || taggedAs(splitTags(r.Tags)) == "" || !found.isUp(r.Node) {
+			continue
+		}
+		if _, isKnown := hasISOs[r.Node]; !isKnown {
+			hasISOs[r.Node] = d.hasLocalISOs(ctx, found.resources, r.Node)
+		}
+		if hasISOs[r.Node] {
+			atRisk = append(atRisk, r)
+		}
+	}
+	machines := make([]*machine, len(atRisk))
+	side(len(atRisk), func(i int) { // A VM that has just left its node is read by the next probe.
+		machines[i], _ = d.readConfig(ctx, atRisk[i].Node, string(atRisk[i].VMID))
+	})
+	for _, m := range machines {
+		if m == nil {
+			continue
+		}
+		iso := volumeOf(parseProperties(string(m.conf[m.conf.isoDrive()])))
+		if storage, _ := storageOn(found.resources, storageOf(iso), m.node); isISO(iso) && !storage.Shared.isSet() {
+			warnings = append(warnings, fmt.Sprintf("VM %s has an ISO image on the local storage %s, "+
+				"so the HA manager cannot migrate it; eject the image", m.id, storageOf(iso)))
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
+}
+
+func (d *Driver) hasLocalISOs(ctx context.Context, list []resource, node string) bool {
+	if storage, _ := storageOn(list, d.opts.isoStorage, node); storage.Status != "available" || storage.Shared.isSet() {
+		return false
+	}
+	files, _ := d.content(ctx, node, d.opts.isoStorage, url.Values{"content": {"iso"}}) // nodeWarnings reports a storage that is offline.
+	return slices.ContainsFunc(files, func(e storageEntry) bool { return isISO(e.Volume) })
 }
 
 // replicationTargets returns the nodes that each VMID is replicated to. Only ZFS supports replication.
