@@ -42,6 +42,7 @@ func LoadBalancerKind() kind.Kind {
 		Example: LoadBalancerSpec{Subnet: "web", Listeners: []string{"tcp/80"}, Selector: map[string]string{"role": "web"}},
 		Admit:   admitLoadBalancer,
 		Prepare: placeLoadBalancer,
+		Observe: observeLoadBalancer,
 		Reads: []kind.Read[LoadBalancerSpec, LoadBalancerStatus]{
 			kind.ReadOf("members", "List the members of a load balancer with their health", readMembers),
 		},

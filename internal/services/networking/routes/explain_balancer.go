@@ -22,6 +22,9 @@ func (s *handlers) explainLoadBalancer(ctx context.Context, r resource.Resource,
 	if err != nil {
 		return err
 	}
+	x.Conditions = slices.DeleteFunc(slices.Clone(x.Conditions), func(c hcp.Condition) bool { // The observer's are older.
+		return c.Type == networking.ConditionNoHealthyMember || c.Type == networking.ConditionMembersDegraded
+	})
 	isInDoubt := func(m networking.MemberHealth) bool {
 		return m.State != network.Healthy && m.State != network.Unchecked
 	}
