@@ -87,17 +87,23 @@ func (l *lab) removeRemains(ctx context.Context, m *machine) error {
 	if err != nil {
 		return err
 	}
+	var unchecked []error
+	wasInterrupted := l.IsRepeat || l.CleanUp > 0
 	for _, h := range info.Hosts {
 		ref := hcp.ProviderRef{ID: m.id.UUID(), Host: h.Name}
-		if _, err := l.Driver.Get(ctx, ref); !hcp.IsCode(err, hcp.CodeNotFound) {
+		_, err := l.Driver.Get(ctx, ref)
+		if wasInterrupted && drivers.IsLocal(err) {
+			unchecked = append(unchecked, fmt.Errorf("host %s may have the files of an interrupted create: %w", h.Name, err))
+		}
+		if !hcp.IsCode(err, hcp.CodeNotFound) {
 			continue // The host is down, or another VM has the ID.
 		}
-		err := l.do(ctx, m.id, func(tok drivers.Token) (drivers.Task, error) { return l.Driver.Delete(ctx, tok, ref) })
+		err = l.do(ctx, m.id, func(tok drivers.Token) (drivers.Task, error) { return l.Driver.Delete(ctx, tok, ref) })
 		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			return err
 		}
 	}
-	return nil
+	return errors.Join(unchecked...)
 }
 
 func (l *lab) removeVolume(ctx context.Context, v *volume) error {

@@ -80,7 +80,7 @@ func checkKeys(ctx context.Context, b *LoadBalancer, view servicevms.View, store
 	if len(unnamed) == 0 {
 		return nil
 	}
-	return hcp.Errorf(hcp.CodeConflict, "only_copy", "reapply would delete the private keys of these certificates, which HCP does not have: %s",
+	return hcp.Errorf(hcp.CodeConflict, "only_copy", "reapply would delete the only copy of the private key of these certificates: %s",
 		strings.Join(unnamed, ", ")).WithHint("upload them again, or name those that you can do without in drop_certificates")
 }
 
