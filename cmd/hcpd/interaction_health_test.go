@@ -109,6 +109,25 @@ func (l *lab) setVMsDown(vms []v1.OpsVM, isDown bool) {
 	}
 }
 
+// A floating IP and a DNS record stayed active after their VM was gone, and led nowhere.
+func TestWhatFollowsADeletedVMIsFailing(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, suiteKinds)
+	for _, finding := range l.collect(func() {
+		for _, name := range []string{"floating-ip", "dns-record"} {
+			p := l.newProject()
+			k := p.kindNamed(name)
+			i := slices.IndexFunc(k.Fields, func(f v1.KindField) bool { return f.Name == "vm" })
+			r := p.create(variant{k, k.Fields[i]})
+			l.expect(l.healthOf(r.path).Health == hcp.HealthOK, "the %s is %+v", name, l.healthOf(r.path))
+			l.ok("DELETE", p.targets["vm"].path, nil)
+			l.expect(l.healthOf(r.path).Reason == "not_serving", "without its VM, the %s is %+v", name, l.healthOf(r.path))
+		}
+	}) {
+		t.Error(finding)
+	}
+}
+
 // DZ3: a database that took no writes was listed as available. The operator saw nothing, and no event named the fault.
 func TestADatabaseThatTakesNoWritesIsReportedToEveryone(t *testing.T) {
 	t.Parallel()

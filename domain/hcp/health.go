@@ -82,7 +82,7 @@ func (c Condition) Health() Health {
 	case ConditionDependencyFailing, "missing", "expired", "not_serving", "unusable", "undelivered", // several kinds
 		ConditionCrashed, ConditionHAError, ConditionIOError, ConditionRestoreIncomplete, "host_reboot", // VMs
 		"no_primary", "read_only", "commits_waiting", "failover_blocked", // databases
-		"not_connected", "no_next_hop", "unhealthy", "bucket_unreadable", "no_certificate", // networking
+		"not_connected", "no_next_hop", "no_healthy_member", "unhealthy", "bucket_unreadable", "no_certificate", // networking
 		"files_lost", "replicas_failing":
 		return HealthFailing
 	}

@@ -71,7 +71,7 @@ test("a failing resource is not green, and the operator finds it", async ({ page
   await expect(page.getByText("The load balancer has no members")).toBeVisible();
   await signIn(page, "olivia");
   await page.goto(url("/ui/ops/unhealthy"));
-  await expect(row(page, "idle")).toContainText("Not serving");
+  await expect(row(page, "idle")).toContainText("No healthy member");
   await hcpctl("load-balancer delete idle --yes");
   await hcpctl("subnet delete idle --yes");
   await hcpctl("vpc delete idle --yes");

@@ -129,6 +129,15 @@ func valuesOf(ctx context.Context, r netsync.Reader, o Record) ([]string, error)
 	return public, err
 }
 
+// DiagnoseRecord finds a record that is not published, because what it follows has no address.
+func DiagnoseRecord(ctx context.Context, o Record, s kind.Sight) ([]hcp.Condition, error) {
+	if values, err := valuesOf(ctx, netsync.Reader{Store: s.Store}, o); err != nil || len(values) > 0 {
+		return nil, err
+	}
+	const message = "it is not published, because what it follows is deleted or has no address of its type"
+	return []hcp.Condition{{Type: "not_serving", Reason: "no_address", Message: message, Since: o.UpdatedAt}}, nil
+}
+
 // addressOfVM returns the first static address of an IP version, or else the first that the hypervisor reports.
 func addressOfVM(known hcp.Known, is4 bool) netip.Addr {
 	var texts []string

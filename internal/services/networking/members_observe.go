@@ -2,7 +2,7 @@ package networking
 
 import (
 	"context"
-	"time"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -10,52 +10,44 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 )
 
-// observeMembersEvery is about the time that the default health check takes to notice a failure.
-const observeMembersEvery = 10 * time.Second
+// The conditions of a load balancer, of which it has at most one.
+const (
+	// ConditionNoHealthyMember says that a listener has no member to forward to.
+	ConditionNoHealthyMember = "no_healthy_member"
+	// ConditionMembersDegraded says that every listener serves, but without a member that should.
+	ConditionMembersDegraded = "degraded"
+)
 
-func observeLoadBalancer(ctx context.Context, o *LoadBalancer, s kind.Sight) (found kind.Finding, _ error) {
-	members, err := HealthOfMembers(ctx, netsync.Reader{Store: s.Store}, kind.Instance[Providers](s.Services), *o)
-	found.Conditions = diagnoseMembers(o.Spec, members)
-	return found, err
+func observeLoadBalancer(ctx context.Context, o *LoadBalancer, s kind.Sight) (kind.Finding, error) {
+	providers := kind.Instance[Providers](s.Services)
+	if providers == nil { // The node has the kinds, but not their service.
+		return kind.Finding{}, nil
+	}
+	members, err := HealthOfMembers(ctx, netsync.Reader{Store: s.Store}, providers, *o)
+	return kind.Finding{Conditions: conditionsOfMembers(o.Spec, members)}, err
 }
 
-// diagnoseMembers judges each listener by itself, because a member may serve one and fail on another.
-func diagnoseMembers(spec LoadBalancerSpec, members []MemberHealth) []hcp.Condition {
-	type tally struct{ serving, doubted, down int }
-	listeners := map[network.Listener]tally{}
+// conditionsOfMembers does not count a stopped member as a fault while others serve, because its owner may have stopped it.
+func conditionsOfMembers(spec LoadBalancerSpec, members []MemberHealth) []hcp.Condition {
+	only := func(conditionType, reason string) []hcp.Condition {
+		return []hcp.Condition{{Type: conditionType, Reason: reason, Message: SummarizeMembers(spec, members)}}
+	}
+	in := func(states ...network.HealthState) func(MemberHealth) bool {
+		return func(m MemberHealth) bool { return slices.Contains(states, m.State) }
+	}
+	mayServe, isServed := in(network.Healthy, network.Unchecked, network.HealthUnknown), map[network.Listener]bool{}
 	for _, m := range members {
-		t := listeners[m.Listener]
-		switch m.State {
-		case network.Healthy, network.Unchecked:
-			t.serving++
-		case network.Pending, network.HealthUnknown:
-			t.doubted++
-		default:
-			t.down++
-		}
-		listeners[m.Listener] = t
+		isServed[m.Listener] = isServed[m.Listener] || mayServe(m)
 	}
-	found := hcp.Condition{Message: SummarizeMembers(spec, members)}
-	worsen := func(conditionType, reason string) {
-		if next := (hcp.Condition{Type: conditionType}); found.Type == "" || next.Health().Compare(found.Health()) > 0 {
-			found.Type, found.Reason = conditionType, reason
-		}
+	switch {
+	case len(members) == 0:
+		return only(ConditionNoHealthyMember, "no_members")
+	case slices.ContainsFunc(members, func(m MemberHealth) bool { return !isServed[m.Listener] }):
+		return only(ConditionNoHealthyMember, "members_down")
+	case slices.ContainsFunc(members, in(network.HealthUnknown)):
+		return only(kind.ConditionUnobserved, "provider_unavailable")
+	case slices.ContainsFunc(members, in(network.Unhealthy, network.Detached, network.Withheld)):
+		return only(ConditionMembersDegraded, "not_all_healthy")
 	}
-	if len(members) == 0 {
-		worsen("not_serving", "no_members")
-	}
-	for _, t := range listeners {
-		switch {
-		case t.serving == 0 && t.doubted == 0:
-			worsen("not_serving", "no_healthy_member")
-		case t.serving == 0:
-			worsen(hcp.ConditionNotEvaluated, "no_result")
-		case t.down > 0:
-			worsen("degraded", "member_unhealthy")
-		}
-	}
-	if found.Type == "" {
-		return nil
-	}
-	return []hcp.Condition{found}
+	return nil
 }

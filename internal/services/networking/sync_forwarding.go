@@ -38,6 +38,18 @@ func deriveFloatingIP(ctx context.Context, r netsync.Reader, id string) (backend
 	return forward(ctx, r, o, nic.VPC, target.Addr())
 }
 
+// DiagnoseFloatingIP finds one that is attached to a VM and forwards nothing.
+func DiagnoseFloatingIP(ctx context.Context, o FloatingIP, s kind.Sight) ([]hcp.Condition, error) {
+	if o.Spec.VM == "" {
+		return nil, nil
+	}
+	if forwarding, err := deriveFloatingIP(ctx, netsync.Reader{Store: s.Store}, o.ID); err != nil || forwarding != nil {
+		return nil, err
+	}
+	const message = "it forwards nothing, because its VM is deleted or has no NIC in a VPC with a public address"
+	return []hcp.Condition{{Type: "not_serving", Reason: "no_address", Message: message, Since: o.UpdatedAt}}, nil
+}
+
 func forward(ctx context.Context, r netsync.Reader, o FloatingIP, vpc string, target netip.Addr) (backend.Object, error) {
 	keeps, err := keepsFlows(ctx, r)
 	return network.FloatingIP{ID: o.ID, VPC: vpc, Address: o.Status.IP(), Target: target, KeepsFlows: keeps}, err

@@ -37,7 +37,8 @@ func Area(server *rest.Server) rest.Area {
 			"ops.vlans.set":             waits,
 			"ops.vlans.delete":          waits,
 		},
-		Explain: map[string]rest.Explainer{networking.KindLoadBalancer: s.explainLoadBalancer},
+		Explain:    map[string]rest.Explainer{networking.KindLoadBalancer: s.explainLoadBalancer},
+		Conditions: map[string]rest.ConditionFinder{networking.KindFloatingIP: rest.Each(networking.DiagnoseFloatingIP)},
 		FloatingIPs: func(ctx context.Context, project hcp.ProjectID) (map[hcp.VMID][]string, error) {
 			return networking.FloatingIPsByVM(ctx, netsync.Reader{Store: s.Store}, project)
 		},
