@@ -8,6 +8,7 @@ import (
 	backupsroutes "github.com/lotuscloud/hcp/internal/services/backups/routes"
 	bucketsroutes "github.com/lotuscloud/hcp/internal/services/buckets/routes"
 	costsroutes "github.com/lotuscloud/hcp/internal/services/costs/routes"
+	dnszonesroutes "github.com/lotuscloud/hcp/internal/services/dnszones/routes"
 	edgeroutes "github.com/lotuscloud/hcp/internal/services/edge/routes"
 	kafkaroutes "github.com/lotuscloud/hcp/internal/services/kafka/routes"
 	keyvaultroutes "github.com/lotuscloud/hcp/internal/services/keyvault/routes"
@@ -25,6 +26,7 @@ func serviceAreas(s *rest.Server) []rest.Area {
 	return []rest.Area{
 		subscriptionsroutes.Area(s),
 		networkingroutes.Area(s),
+		dnszonesroutes.Area(s),
 		bucketsroutes.Area(s),
 		keyvaultroutes.Area(s),
 		volumesroutes.Area(s),
