@@ -44,7 +44,7 @@ func (s *Store) OpenAnnex(ctx context.Context, name string) (annex.Backend, erro
 	// The tables are often empty when they are analyzed, and plans for empty tables would read a whole backlog.
 	cfg.RuntimeParams["enable_sort"], cfg.RuntimeParams["enable_bitmapscan"] = "off", "off"
 	cfg.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
-	a := &annexSchema{schema: schema}
+	a := &annexSchema{schema: schema, requiresStandby: s.requiresStandby()}
 	if a.pool, err = newPool(withLimits(cfg, readLimit), s.primary, annexReaders); err != nil {
 		return nil, err
 	}
@@ -73,6 +73,8 @@ type annexSchema struct {
 	*pool
 	writer *pool
 	schema string
+
+	requiresStandby bool
 }
 
 // Transact takes its locks in one order, so that nodes cannot deadlock.
@@ -92,6 +94,11 @@ func (a *annexSchema) Transact(locks []string, fn func(context.Context, annex.Qu
 	return inTx(ctx, c.Conn(), func(q annex.Querier) error {
 		if _, err := q.Exec(ctx, `select pg_advisory_xact_lock(key) from unnest($1::bigint[]) key`, slices.Compact(keys)); err != nil {
 			return err
+		}
+		if a.requiresStandby {
+			if err := refuseAsynchronous(q.QueryRow(ctx, askAsynchronous)); err != nil {
+				return err
+			}
 		}
 		return fn(ctx, q)
 	})

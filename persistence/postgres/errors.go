@@ -126,7 +126,7 @@ func congested(err error) bool {
 	case codeLockTimeout, codeCanceled, codeTooMany, codeReadOnly, codeDiskFull, codeNoRights:
 		return true
 	}
-	return lost(err)
+	return lost(err) || isOurs(err) && hcp.AsError(err).Reason == "store_asynchronous"
 }
 
 // aborted reports that an error of COMMIT proves that nothing was committed. An

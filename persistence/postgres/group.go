@@ -27,6 +27,8 @@ type lane struct {
 	onConnect func(context.Context, *pgx.Conn) error
 	// onPublish is told the last position that a commit has given out. If it is nil, commits give out none.
 	onPublish func(last int64)
+	// requiresStandby refuses the groups whose commit would wait for no standby.
+	requiresStandby bool
 
 	conn     *pgx.Conn
 	refused  error // of the last dial
@@ -213,8 +215,17 @@ func (l *lane) apply(ctx context.Context, group []*member, extra []int64) (none 
 	if l.onPublish != nil && events > 0 {
 		position = p.ask(tryLockPosition)
 	}
+	var replication *answer
+	if l.requiresStandby {
+		replication = p.ask(askAsynchronous)
+	}
 	if err := p.send(ctx); err != nil {
 		return none, err
+	}
+	if replication != nil {
+		if err := refuseAsynchronous(oneRow{rows: replication.read()}); err != nil {
+			return none, err
+		}
 	}
 	rows, err := numbers.integers()
 	if err != nil {

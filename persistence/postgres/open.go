@@ -25,7 +25,8 @@ type Config struct {
 	CommitDelay time.Duration
 	// PublishAtCommit lets events get their positions in their own commit. Publish still counts them.
 	PublishAtCommit bool
-	// AllowAsynchronous accepts a URL with several hosts although commits wait for no standby.
+	// AllowAsynchronous accepts a URL with several hosts although commits wait for no standby. Otherwise Open fails
+	// then, and so does every later commit for as long as that lasts.
 	AllowAsynchronous bool
 }
 
@@ -88,6 +89,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	writing := withLimits(withSetting(conn, "plan_cache_mode", "force_generic_plan"), statementLimit)
 	s.lanes = startLanes(cfg, func() *lane {
 		l := &lane{cfg: writing, primary: s.primary, now: cfg.Now, log: cfg.Log, notary: s.Notes, onConnect: s.resettle}
+		l.requiresStandby = s.requiresStandby()
 		if cfg.PublishAtCommit {
 			l.onPublish = s.seen
 		}

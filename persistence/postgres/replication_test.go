@@ -1,11 +1,15 @@
 package postgres_test
 
 import (
+	"context"
 	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/annex"
 	"github.com/lotuscloud/hcp/persistence/postgres"
+	"github.com/lotuscloud/hcp/persistence/postgres/pgtest"
 )
 
 // CV12: a URL with several hosts was accepted although commits waited for no standby, so a failover lost accepted requests.
@@ -43,6 +47,57 @@ func TestAStandbyThatBecomesAsynchronousIsNoticed(t *testing.T) {
 	expectRisk(t, s, false, false)
 	must(t, p.old.Do(t.Context(), "postgres", "alter system reset synchronous_standby_names", "select pg_reload_conf()"))
 	expectRisk(t, s, true, false)
+}
+
+// CV12: a primary that had stopped waiting for its standby acknowledged requests and messages that a failover would lose.
+func TestNothingIsAcceptedWhileCommitsWaitForNoStandby(t *testing.T) {
+	p := startPair(t)
+	both := urlOf(t, p.url, p.toOld, p.toNext)
+	s, err := postgres.Open(t.Context(), postgres.Config{URL: both})
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Close()) })
+	messages, err := s.OpenAnnex(t.Context(), "messages")
+	must(t, err)
+	t.Cleanup(func() { must(t, messages.Close()) })
+	expect := func(want string) {
+		t.Helper()
+		must(t, eventually(t, func() error {
+			sendErr := messages.Transact([]string{"queue"}, func(context.Context, annex.Querier) error { return nil })
+			for _, err := range []error{s.Commit(t.Context(), secretCommit()), sendErr} {
+				if err == nil && want != "" || err != nil && hcp.AsError(err).Reason != want {
+					return fmt.Errorf("a write returns %v, want the reason %q", err, want)
+				}
+			}
+			return nil
+		}))
+	}
+	expect("")
+	must(t, p.old.Do(t.Context(), "postgres", "alter system reset synchronous_standby_names", "select pg_reload_conf()"))
+	expect("store_asynchronous")
+	must(t, open(t, both).Commit(t.Context(), secretCommit())) // This one has the operator's consent.
+	must(t, p.old.Do(t.Context(), "postgres", "alter system set synchronous_standby_names = '*'", "select pg_reload_conf()"))
+	expect("")
+}
+
+// A primary whose standby was gone finished no commit, and nothing said so.
+func TestCommitsThatWaitForAStandbyAreNoticed(t *testing.T) {
+	server := pgtest.Start(t, pgtest.Options{})
+	url, err := server.Database()
+	must(t, err)
+	s := open(t, url)
+	var commits sync.WaitGroup
+	defer commits.Wait()
+	for _, standby := range []string{"lost", ""} {
+		must(t, server.Do(t.Context(), "postgres", "alter system set synchronous_standby_names = '"+standby+"'", "select pg_reload_conf()"))
+		must(t, eventually(t, func() error {
+			commits.Go(func() { _ = s.Commit(t.Context(), secretCommit()) }) // Its outcome may be unknown.
+			wait, err := s.StandbyWait(t.Context())
+			if err == nil && (wait > 0) != (standby != "") {
+				return fmt.Errorf("with the standby %q, commits wait for %s", standby, wait)
+			}
+			return err
+		}))
+	}
 }
 
 // CV12: with synchronous_commit=local, commits passed the synchronous standby by.

@@ -43,7 +43,8 @@ func attackAll(t *testing.T, nats harness.NATS, faults []fault) {
 	faults = slices.DeleteFunc(faults, func(f fault) bool { return f.onlyLong && !isLong || only != "" && !matches(only, f.name) })
 	from := seed(t)
 	a := &attack{random: rand.New(rand.NewPCG(from, 5))}
-	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: nats, Sims: 4, Apart: true, Clocks: true, Proxmox: true})
+	alone := map[string]string{"HCP_ALLOW_ASYNCHRONOUS_STANDBY": "true"} // A promoted server has no standby until the fault ends.
+	p := harness.StartPlane(t, harness.PlaneOptions{Nodes: 3, NATS: nats, Sims: 4, Apart: true, Clocks: true, Proxmox: true, Env: alone})
 	p.Spread()
 	a.traffic = startTraffic(t, p, 12, from)
 	a.uploads, a.viewers = a.startUploads(from), a.startViewers(len(p.Sims)-1) // the last is Proxmox VE, which has no serial lines

@@ -152,7 +152,7 @@ func Settings() []Setting {
 		text("vault.token_file", "file that contains the Vault token; reread for each request", func(c *Config) *string { return &c.Vault.TokenFile }),
 		text("vault.ca_file", "CA certificates to trust for Vault, in addition to the system's", func(c *Config) *string { return &c.Vault.CAFile }),
 		postgresURL("store", "postgres:// URL of the database shared by all nodes; if empty, SQLite in the data directory is used", func(c *Config) *string { return &c.Store }),
-		onOff("allow-asynchronous-standby", "start although store lists several hosts and commits wait for no standby; "+
+		onOff("allow-asynchronous-standby", "run although store lists several hosts and commits wait for no standby; "+
 			"a failover can then lose accepted requests", func(c *Config) *bool { return &c.AllowAsynchronousStandby }),
 		natsURLs("nats.url", "comma-separated URLs of external NATS servers; if empty, the embedded server is used", func(c *Config) *string { return &c.Nats.URL }),
 		maybeAddress("nats.listen", "client listen address of the embedded NATS server, for event subscribers and for nodes that do not run their own", func(c *Config) *string { return &c.Nats.Listen }),
