@@ -95,7 +95,7 @@ func inboxParts(a app) []kind.Part {
 	if !a.triggers.needsInbox() && a.partID(slotInbox) == "" {
 		return nil
 	}
-	const sizeMiB, retention = 64, 14 * 24 * 60 * 60
+	const sizeMiB, retention = 64, 14 * 24 * 60 * 60 // The service bus applies no retention to a part.
 	return []kind.Part{{Slot: slotInbox, Kind: servicebus.KindQueue, Body: kind.Body{"max_size_mib": sizeMiB, "retention_seconds": retention}}}
 }
 

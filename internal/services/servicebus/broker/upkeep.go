@@ -108,6 +108,9 @@ func (b *Broker) choreFor(s *survey, q messages.Summary, known identity) chore {
 		next := messages.Queue{ID: o.ID, Name: o.Name, Project: o.Project}
 		return func(ctx context.Context) (bool, error) { return false, b.messages.Relabel(ctx, q, next) }
 	}
+	if o.Parent != "" { // Nobody can see or raise the retention of a function's inbox, and its sender waits while it is full.
+		return nil
+	}
 	retention := cmp.Or(seconds(o.Spec.RetentionSeconds), webhookRetention)
 	cutoff := clock.Lagging(b.Clock, retention).Add(-retention)
 	isRestored := o.Status.IsFromBackup(s.resumedAt) && s.at.Sub(s.resumedAt) < restoreGrace

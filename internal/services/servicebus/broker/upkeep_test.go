@@ -70,6 +70,24 @@ func TestRetentionWaitsAfterAClockStepAndInObserveMode(t *testing.T) {
 	w.expectBodies("q", "")
 }
 
+// The invocations of a function that could not run for 14 days were deleted, and its dead-letter queue got none.
+func TestTheMessagesOfAnotherResourcesQueueDoNotExpire(t *testing.T) {
+	w := newWorld(t)
+	id := w.run("", "queue create", body{"name": "inbox", "retention_seconds": 60})
+	w.expectReason("", w.send("inbox", text("run")))
+	w.pass(15 * day)
+	s := must(w.b.takeSurvey(t.Context()))
+	if w.b.choreFor(s, s.queues[id], identity{}) == nil {
+		t.Fatal("the messages of a tenant's queue do not expire")
+	}
+	inbox := s.owners[id]
+	inbox.Parent = "function_1"
+	s.owners[id] = inbox
+	if w.b.choreFor(s, s.queues[id], identity{}) != nil {
+		t.Error("the invocations expire")
+	}
+}
+
 func TestTheRetentionOfABackupWaitsForItsOwner(t *testing.T) {
 	w := newWorld(t)
 	w.run("", "queue create", body{"name": "q", "retention_seconds": 60})
