@@ -23,7 +23,8 @@ const gapReportedFor = 24 * time.Hour
 // first failure, because nobody else would notice that alerts are missing.
 func (s *Service) operatorAttention(ctx context.Context, id string, st state) (list []v1.Attention, _ error) {
 	isFailing, hasGap := st.Failure != "" || st.RateLimited, s.Clock.Now().Sub(st.LastGap) < gapReportedFor
-	if !isOperatorsID(id) || !isFailing && !hasGap {
+	hasGivenUp := s.Clock.Now().Sub(st.LastGivenUp) < gapReportedFor
+	if !isOperatorsID(id) || !isFailing && !hasGap && !hasGivenUp {
 		return nil, nil
 	}
 	found, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, id)
@@ -38,6 +39,8 @@ func (s *Service) operatorAttention(ctx context.Context, id string, st state) (l
 	}
 	if isFailing && sub.Target == st.Target {
 		list = append(list, s.failureItem(sub, st))
+	} else if hasGivenUp {
+		list = append(list, givenUpItem(sub, st))
 	}
 	if hasGap {
 		list = append(list, gapItem(sub, st))
@@ -52,7 +55,7 @@ func (s *Service) failureItem(sub *subscription, st state) v1.Attention {
 	case st.RateLimited:
 		cause, hint = s.rateLimitText(sub), "select fewer event types, or raise notify."+sub.Channel+".per_hour"
 	case st.Pending == "" && st.Suspended == "":
-		hint = "redeliver what hcpctl operator-subscription deliveries lists as failed; this warning ends when the next event is delivered"
+		hint = "redeliver what hcpctl operator-subscription deliveries lists as failed"
 	}
 	return v1.Attention{
 		Severity: v1.HealthWarning,
@@ -72,5 +75,17 @@ func gapItem(sub *subscription, st state) v1.Attention {
 		Since:    &st.LastGap,
 		Message:  fmt.Sprintf("operator subscription %s may have lost events, because history.keep ended before they were sent", sub.Name),
 		Hint:     "check hcpctl audit list for the time in which nothing was delivered; this warning ends after a day",
+	}
+}
+
+// givenUpItem keeps a later success from hiding an alert that never arrived.
+func givenUpItem(sub *subscription, st state) v1.Attention {
+	return v1.Attention{
+		Severity: v1.HealthWarning,
+		Reason:   "operator_subscription_gap",
+		Subject:  sub.ID,
+		Since:    &st.LastGivenUp,
+		Message:  fmt.Sprintf("operator subscription %s has given up on an event that it could not deliver", sub.Name),
+		Hint:     "redeliver what hcpctl operator-subscription deliveries " + sub.ID + " lists as failed; this warning ends after a day",
 	}
 }

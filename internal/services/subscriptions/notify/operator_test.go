@@ -93,3 +93,22 @@ func TestAPurgeIsNoGapForAnIdleOperatorSubscription(t *testing.T) {
 		t.Errorf("the status has %+v", items)
 	}
 }
+
+// The status was healthy as soon as another event had arrived, although a security alert never did.
+func TestAnAlertThatFailedForGoodIsReportedForADay(t *testing.T) {
+	w := newWorld(t)
+	w.subscribeOperators("alerts", `"event_types":["security.alert"]`)
+	w.receiver.responds("alerts", send.Result{Failure: "the message was rejected", Permanent: true})
+	w.event("", hcp.EventSecurityAlert, "lost", nil)
+	w.sends(0, "lost")
+	w.receiver.on("alerts", nil)
+	w.event("", hcp.EventSecurityAlert, "next", nil)
+	w.sends(0, "next")
+	if items := must(w.Attention(t.Context())); len(items) != 1 || items[0].Reason != "operator_subscription_gap" {
+		t.Errorf("after the next delivery, the status has %+v", items)
+	}
+	w.after(gapReportedFor)
+	if left := must(w.Attention(t.Context())); len(left) > 0 {
+		t.Errorf("a day later, the status has %+v", left)
+	}
+}

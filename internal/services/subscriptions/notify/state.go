@@ -29,6 +29,8 @@ type state struct {
 	LastSuccess time.Time `json:"last_success,omitzero"`
 	// LastGap is when events were last skipped because they had been purged. Unlike trouble, it outlasts a success.
 	LastGap time.Time `json:"last_gap,omitzero"`
+	// LastGivenUp is when a delivery last failed for good. It outlasts a success too.
+	LastGivenUp time.Time `json:"last_given_up,omitzero"`
 	trouble
 }
 
@@ -78,7 +80,7 @@ func (st *state) note(id string, channel send.Channel, r send.Result, now time.T
 		st.NextAttempt = now.Add(max(jitter(backoff(st.Failures)), min(r.RetryAfter, maxRetryAfter)))
 		return v1.DeliveryPending
 	}
-	st.Pending, st.retry = "", retry{}
+	st.Pending, st.retry, st.LastGivenUp = "", retry{}, now
 	if r.Err == nil { // The operator's outage is no reason to suspend a tenant's subscription.
 		st.FailedDeliveries++
 	}
