@@ -134,13 +134,24 @@ func deleteProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		err = rest.CheckTenant(r.Value.ID)
 	}
 	if err == nil && c.Word("force") != "true" {
-		err = s.Kinds.CheckNoneDeleted(c.Ctx, s.Store, r.Value.ID)
+		err = checkNothingToUndelete(s, c, r.Value.ID)
 	}
 	if err != nil {
 		return rest.Answer{}, err
 	}
 	defer s.Catalog.Projects.Forget()
 	return s.DropProject(c, r.Value, r.Version)
+}
+
+// checkNothingToUndelete looks for live resources before it looks for deleted ones. Otherwise a key that is deleted between
+// this check and the project's commit would be seen by neither.
+func checkNothingToUndelete(s *rest.Server, c *rest.Call, project hcp.ProjectID) error {
+	unused := []persistence.Reference{{Kind: persistence.RecordProject, ID: string(project)}}
+	inUse := s.Store.Commit(c.Ctx, persistence.Commit{DryRun: true, Unused: unused})
+	if err := s.Kinds.CheckNoneDeleted(c.Ctx, s.Store, project); err != nil {
+		return err
+	}
+	return inUse
 }
 
 func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
