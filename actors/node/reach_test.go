@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -34,4 +35,32 @@ func TestReachabilityEventsContinueAcrossARestart(t *testing.T) {
 	b.must(b.sim.Up(t.Context()))
 	b.start()
 	await(hcp.EventClusterUp, hcp.EventClusterDown, hcp.EventClusterUp)
+}
+
+// The outage was stored, its event was not, and the next activation took the event for sent.
+func TestAnOutageIsAnnouncedAlthoughItsFirstCommitFails(t *testing.T) {
+	b := newBundle(t)
+	store := &troubled{Store: b.store}
+	b.wrap = store
+	b.restart()
+	b.do(hcp.Command{Verb: hcp.VerbClusterProbe})
+	b.eventually("the cluster is reachable", b.reachable)
+	var refused atomic.Int64
+	store.refuse(func(c persistence.Commit) bool {
+		isOutage := slices.ContainsFunc(c.Events, func(e hcp.Event) bool { return e.Type == hcp.EventClusterDown })
+		if isOutage {
+			refused.Add(1)
+		}
+		return isOutage
+	})
+	b.must(b.sim.Down(t.Context(), ""))
+	b.eventually("only the outage is stored", func() bool { return refused.Load() > 0 && !b.reachable() })
+	store.recover()
+	b.eventually("the outage is announced once", func() bool {
+		_, err := b.store.Publish(t.Context(), 1000)
+		b.must(err)
+		events, _, err := b.store.EventsAfter(t.Context(), persistence.EventFilter{Types: []hcp.EventType{hcp.EventClusterDown}}, 0, 10)
+		b.must(err)
+		return len(events) == 1
+	})
 }

@@ -136,10 +136,10 @@ func (a *Actor) save(m Ask) {
 	a.change(m, status, c, func(c *hcp.Cluster) {
 		// What a caller read before may be old by now: maintenance has a verb of its own.
 		created, info, maintenance, told := c.CreatedAt, c.Info, c.Maintenance, c.Told
-		futureMarkers, override, cordons := c.FutureMarkers, c.Override, c.Cordons
+		futureMarkers, override, cordons, announcedUp := c.FutureMarkers, c.Override, c.Cordons, c.AnnouncedUp
 		*c = given
 		c.CreatedAt, c.Info, c.Maintenance, c.Told, c.Deleted = created, info, maintenance, told, false
-		c.FutureMarkers, c.Override, c.Cordons = futureMarkers, override, cordons
+		c.FutureMarkers, c.Override, c.Cordons, c.AnnouncedUp = futureMarkers, override, cordons, announcedUp
 		if !m.Command.DryRun {
 			a.isShut, a.limit = false, nil
 		}

@@ -171,7 +171,8 @@ func (a *Actor) setReach(r hcp.Reachability, why *hcp.Error) {
 	a.storeReach()
 	if a.wasUp != r.Reachable {
 		a.wasUp = r.Reachable
-		a.commit(persistence.Commit{Events: []hcp.Event{a.event(typ, a.deps.Clock.Now())}}, nil, nil)
+		announce := func(c *hcp.Cluster) { c.AnnouncedUp = new(r.Reachable) }
+		a.commit(persistence.Commit{Events: []hcp.Event{a.event(typ, a.deps.Clock.Now())}}, announce, nil)
 	}
 	a.tell()
 }

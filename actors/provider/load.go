@@ -64,6 +64,9 @@ func (a *Actor) onLoaded(m loaded) {
 		a.isLoaded = true
 		a.cluster, a.epoch, a.seq = m.state.Cluster, m.state.Epoch, m.state.Seq
 		a.stored, a.wasUp = m.seen, m.reach.Reachable
+		if announced := a.cluster.AnnouncedUp; announced != nil { // The reachability is another write, which can succeed or fail alone.
+			a.wasUp = *announced
+		}
 		a.removed.names = a.cluster.RemovedHosts
 		if !a.cluster.Deleted {
 			// The claim fences every older activation before the first provider call.

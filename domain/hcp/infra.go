@@ -20,6 +20,8 @@ type Cluster struct {
 	Deleted     bool              `json:"deleted,omitempty"`
 	Info        *ClusterInfo      `json:"info,omitempty"` // the last successful probe
 	Told        *Told             `json:"told,omitempty"` // nil: the cluster has never been away
+	// AnnouncedUp says whether the last event about the cluster's reachability was EventClusterUp. It is stored with that event.
+	AnnouncedUp *bool `json:"announced_up,omitempty"`
 	// Copied are VMs of which the cluster has another machine with their marker: a clone
 	// or a restored backup, as the last sweep saw it.
 	Copied []VMID `json:"copied,omitempty"`
