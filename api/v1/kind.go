@@ -95,6 +95,7 @@ type KindField struct {
 	ScopesName bool `json:"scopes_name,omitempty" doc:"Names are unique only within its target, and can be given as PARENT/NAME"`
 	CommaList  bool `json:"comma_list,omitempty" doc:"The string is a list whose items are separated by commas"`
 	OrAddress  bool `json:"or_address,omitempty" doc:"The reference can be an IP address instead, which responses have as it is"`
+	Money      bool `json:"money,omitempty" doc:"The string is an exact amount of money, which tables round to two decimal places"`
 
 	WriteOnly bool   `json:"write_only,omitempty" doc:"Clients send the secret byte for byte, and keep no copy of it"`
 	Base64Of  string `json:"base64_of,omitempty" doc:"The write-only field that this one replaces if the value is not UTF-8"`

@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/text/money"
 )
 
 var kindListing = command.Listing[v1.Kind]{
@@ -103,6 +104,9 @@ func (n referenceNames) cell(a *command.App, r v1.Resource, f v1.KindField) stri
 // items returns a field's values, with references by name. It keeps the ID if the target was deleted or cannot be read.
 func (n referenceNames) items(a *command.App, r v1.Resource, f v1.KindField) []string {
 	items := command.FieldItems(r.Fields[f.Name])
+	if f.Money && len(items) == 1 && a.IsForPeople() {
+		return []string{money.Round(items[0])}
+	}
 	for i := 0; i < len(items) && f.Ref != "" && a.IsForPeople(); i++ {
 		key := string(r.Project) + "/" + f.Ref
 		if n[key] == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/text/money"
 )
 
 // Kinds is the registered kinds, each of which has a view. Nil means v1.Kinds().
@@ -153,7 +154,11 @@ func (k *Kind) row(r v1.Resource, names map[string]string) Row {
 		if f.Ref != "" {
 			known = names
 		}
-		row.Cells = append(row.Cells, Cell{Text: valueText(r.Fields[f.Name], known)})
+		text := valueText(r.Fields[f.Name], known)
+		if f.Money {
+			text = money.Round(text)
+		}
+		row.Cells = append(row.Cells, Cell{Text: text})
 	}
 	last := ""
 	if j := r.LastJob; j != nil {

@@ -32,6 +32,7 @@
 //   - protects: The bool deletion_protection prevents a delete.
 //   - scopes_name: Names are unique only within the target of this required, immutable reference.
 //   - or_address: This reference to a VM can be an IP address instead.
+//   - money: The string is an exact amount, which tables round. A status can have it too.
 //
 // These tags relate a field to others:
 //

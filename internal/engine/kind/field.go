@@ -28,8 +28,8 @@ const commonTags = "json doc label kind enum minimum maximum minLength maxLength
 
 var (
 	inSpec = place{"a spec", false, "ref edge names relative_to assigned_in base64_of",
-		"immutable column file sticky default secret write_only once protects scopes_name comma_list or_address"}
-	inStatus = place{"a status", true, "follows", "immutable column secret once"}
+		"immutable column file sticky default secret write_only once protects scopes_name comma_list or_address money"}
+	inStatus = place{"a status", true, "follows", "immutable column secret once money"}
 	inArgs   = place{"the arguments of a verb", false, "ref base64_of", "file default secret write_only"}
 	inResult = place{"the result of a read", true, "", "secret"}
 )
@@ -74,6 +74,7 @@ func describeField(f reflect.StructField, in place) (field v1.KindField, err err
 		Immutable: has("immutable"), Column: has("column"), File: has("file"), Sticky: has("sticky"),
 		Secret: has("secret"), Once: has("once"), Protects: has("protects"), RelativeTo: f.Tag.Get("relative_to"),
 		AssignedIn: f.Tag.Get("assigned_in"), ScopesName: has("scopes_name"), CommaList: has("comma_list"), OrAddress: has("or_address")}
+	field.Money = has("money")
 	field.WriteOnly, field.Base64Of = has("write_only"), f.Tag.Get("base64_of")
 	field.Names, field.IDField, _ = strings.Cut(f.Tag.Get("names"), ",")
 	if field.Ref != "" && in == inSpec {
@@ -162,6 +163,8 @@ func checkField(f v1.KindField) error {
 		return errors.New("the tag names is for a volume or a zone; use ref for other kinds")
 	case f.CommaList && (!isText || f.File || f.Secret || f.Enum != nil):
 		return errors.New("only a plain string can be a comma_list")
+	case f.Money && !isText:
+		return errors.New("only a plain string can be money")
 	case f.Follows != nil && f.Immutable:
 		return errors.New("only a field that is not immutable can have the tag follows")
 	case f.Secret && (!isText || f.Names != "" || f.Column), f.Once && !f.Secret:

@@ -22,7 +22,7 @@ const (
 
 // BudgetSpec is what users set for a budget.
 type BudgetSpec struct {
-	Amount string `json:"amount" kind:"column" maxLength:"25" doc:"The amount for a month, in the currency of the price lists"`
+	Amount string `json:"amount" kind:"column,money" maxLength:"25" doc:"The amount for a month, in the currency of the price lists"`
 
 	Thresholds         []string `json:"thresholds,omitempty" doc:"Percentages at which the costs raise an event. Defaults to 100"`
 	ForecastThresholds []string `json:"forecast_thresholds,omitempty" doc:"Percentages at which the forecast raises an event"`
@@ -32,8 +32,8 @@ type BudgetSpec struct {
 type BudgetStatus struct {
 	Currency   string `json:"currency,omitempty" kind:"column" doc:"That of the price lists. Absent until the first check"`
 	Month      string `json:"month,omitempty" kind:"column" doc:"The month of the last check"`
-	Spent      string `json:"spent,omitempty" kind:"column" doc:"The project's costs in that month. Absent if no usage has a price"`
-	Forecast   string `json:"forecast,omitempty" kind:"column" doc:"The expected costs of the whole month"`
+	Spent      string `json:"spent,omitempty" kind:"column,money" doc:"The project's costs in that month. Absent if no usage has a price"`
+	Forecast   string `json:"forecast,omitempty" kind:"column,money" doc:"The expected costs of the whole month"`
 	Incomplete bool   `json:"incomplete,omitempty" kind:"column" doc:"Some usage is unpriced or unmeasured, or the meter is behind"`
 
 	Private budgetMemory `json:"private"`
