@@ -17,6 +17,8 @@ type StoredBackup struct {
 	hcp.Backup
 	// VM has the settings of the source that a restored VM gets.
 	VM *hcp.VM `json:"vm,omitempty"`
+	// Volumes has the labels and descriptions of those disks that are independent volumes.
+	Volumes map[hcp.VolumeID]VolumeMetadata `json:"volumes,omitempty"`
 	// Cluster is set once its owner may be reading the detached volume.
 	Cluster hcp.ClusterID `json:"cluster,omitempty"`
 	// MayHaveData is set before anything is stored, and WasUsable by the delete.
@@ -30,6 +32,12 @@ type StoredBackup struct {
 	IsImported bool `json:"is_imported,omitempty"`
 	// VerifiedFrom is when the last successful verification began.
 	VerifiedFrom time.Time `json:"verified_from,omitzero"`
+}
+
+// VolumeMetadata is what a restored volume can inherit.
+type VolumeMetadata struct {
+	Labels      map[string]string `json:"labels,omitempty"`
+	Description string            `json:"description,omitempty"`
 }
 
 // UsableBackup returns a project's backup by name, ID or LRN, unless it cannot be restored.

@@ -146,6 +146,8 @@ func prepareBackup(ctx context.Context, o *Backup, env kind.Env) (err error) {
 		s.Private.IsImported, s.Private.IsManual, s.Private.MayHaveData = true, true, true
 	case adoption:
 		s.ReadOnly = false
+	case doubting:
+		s.Comparison = string(hcp.BackupDoubted)
 	case catchUp:
 	case run:
 		s.Private.Run = origin.id
@@ -186,9 +188,34 @@ func describe(ctx context.Context, o *Backup, env kind.Env) error {
 		return err
 	}
 	if o.Spec.VM != "" {
-		return catalog.InField(describeVM(ctx, env.Store, b, o.Spec.VM), "/vm")
+		err = catalog.InField(describeVM(ctx, env.Store, b, o.Spec.VM), "/vm")
+	} else {
+		err = catalog.InField(describeVolume(ctx, env, b, o.Spec.Volume), "/volume")
 	}
-	return catalog.InField(describeVolume(ctx, env, b, o.Spec.Volume), "/volume")
+	if err != nil {
+		return err
+	}
+	b.Volumes, err = volumeMetadata(ctx, env.Store, o.Project, b.Disks)
+	return err
+}
+
+// volumeMetadata reads the labels and descriptions of the independent volumes among the disks. A VM's own have neither.
+func volumeMetadata(ctx context.Context, store persistence.Store, project hcp.ProjectID,
+	disks []hcp.BackupDisk) (map[hcp.VolumeID]catalog.VolumeMetadata, error) {
+	all := map[hcp.VolumeID]catalog.VolumeMetadata{}
+	for _, disk := range disks {
+		if disk.Volume == "" {
+			continue
+		}
+		f, err := volumes.Find(ctx, store, project, string(disk.Volume))
+		if err != nil {
+			return nil, err
+		}
+		if r := f.Resource; r != nil && (len(r.Labels) > 0 || r.Description != "") {
+			all[disk.Volume] = catalog.VolumeMetadata{Labels: r.Labels, Description: r.Description}
+		}
+	}
+	return all, nil
 }
 
 // summarize derives what users see of a new backup.

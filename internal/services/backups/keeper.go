@@ -48,7 +48,7 @@ func (k *Keeper) Step(ctx context.Context) (more bool, err error) {
 	records, err := readRepositories(ctx, k.Store)
 	for _, r := range records {
 		if slices.ContainsFunc(targets, func(t backuptarget.Target) bool { return t.ID == r.Target }) {
-			err = errors.Join(err, k.VerifyDoubtful(ctx, r))
+			err = errors.Join(err, k.VerifyDoubtful(ctx, r), k.MarkDoubted(ctx, r))
 		} else {
 			err = errors.Join(err, k.dropRecord(ctx, r))
 		}

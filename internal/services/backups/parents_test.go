@@ -75,3 +75,20 @@ func TestAMissingSnapshotIsReportedOnlyWhileABackupHasIt(t *testing.T) {
 		t.Errorf("the missing snapshots are %v", r.Gone)
 	}
 }
+
+// A disk whose comparisons were always skipped had its changes trusted for ever, 30 days at a time.
+func TestASkippedComparisonIsRepeatedByTheNextBackup(t *testing.T) {
+	for result, want := range map[hcp.BackupComparison]bool{"": true, hcp.BackupMatched: false} {
+		var previous Backup
+		stored := hcp.BackupDisk{Snapshot: "s", Point: "p", Parent: hcp.BackupParent{Point: "earlier"}, Comparison: result}
+		previous.Status.Private.Backup = hcp.Backup{Compares: true, Disks: []hcp.BackupDisk{stored}}
+		child := []hcp.BackupDisk{{Parent: hcp.BackupParent{Snapshot: "s", Point: "p"}}}
+		if got := followsSkippedComparison(child, []Backup{previous}); got != want {
+			t.Errorf("after the result %q, the next backup compares: %t", result, got)
+		}
+		later := []hcp.BackupDisk{{Parent: hcp.BackupParent{Snapshot: "later", Point: "q"}}}
+		if followsSkippedComparison(later, []Backup{previous}) {
+			t.Error("a comparison from before the parent counts")
+		}
+	}
+}
