@@ -42,6 +42,7 @@ type CreateIndependentVolume struct {
 	Description  string            `json:"description,omitempty" maxLength:"1024"`
 	Labels       map[string]string `json:"labels,omitempty" doc:"Up to 64 labels"`
 
+	RestoreLabels      bool `json:"restore_labels,omitempty" doc:"With from_backup, labels and description default to the source's"`
 	DeletionProtection bool `json:"deletion_protection,omitempty" doc:"While true, delete requests are rejected"`
 }
 

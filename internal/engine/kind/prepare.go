@@ -66,6 +66,16 @@ func (e Env) ConnectUntilCreated(target string) {
 	e.next.Edges = append(e.next.Edges, resource.Edge{Type: hcp.EdgeConnectedTo, Target: target, Temporary: true})
 }
 
+// Inherit gives the resource the labels and the description of its source, unless the request has its own.
+func (e Env) Inherit(labels map[string]string, description string) {
+	if len(e.next.Labels) == 0 {
+		e.next.Labels = labels
+	}
+	if e.next.Description == "" {
+		e.next.Description = description
+	}
+}
+
 // Count sets an amount of Definition.Usage that the spec does not determine.
 func (e Env) Count(name hcp.Resource, n int64) { e.next.Usage[name] = n }
 

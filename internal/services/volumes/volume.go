@@ -31,6 +31,7 @@ type Spec struct {
 	BackupDisk   string `json:"backup_disk,omitempty" kind:"immutable" doc:"Which disk of the backup"`
 	Key          string `json:"key,omitempty" kind:"immutable" doc:"The key to encrypt the volume with"`
 
+	RestoreLabels      bool `json:"restore_labels,omitempty" kind:"immutable" doc:"Default to the labels and description in the backup"`
 	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected"`
 }
 
@@ -79,6 +80,8 @@ func admitVolume(o *Volume) error {
 		return hcp.InvalidField("/from_snapshot", "not_allowed", "from_volume and from_snapshot cannot be combined")
 	case isCopy && s.FromBackup != "":
 		return hcp.InvalidField("/from_backup", "not_allowed", "from_backup cannot be combined with from_volume or from_snapshot")
+	case s.RestoreLabels && s.FromBackup == "":
+		return hcp.InvalidField("/restore_labels", "not_allowed", "restore_labels needs from_backup")
 	case s.BackupDisk != "" && s.FromBackup == "":
 		return hcp.InvalidField("/backup_disk", "not_allowed", "backup_disk needs from_backup")
 	case isCopy && s.NearVM != "":

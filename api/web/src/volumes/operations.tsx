@@ -37,7 +37,11 @@ export function createVolume(workspace: Workspace, near?: VM): Operation {
     isAllowed: workspace.can("vm.create_volume"),
     fields,
     initial: { near_vm: near?.id },
-    call: (body) => ({ method: "POST", path: `${workspace.api}/volumes`, body }),
+    call: (body) => ({
+      method: "POST",
+      path: `${workspace.api}/volumes`,
+      body: body.from_backup ? { ...body, restore_labels: true } : body,
+    }),
     command: (values) => ["volume", "create", ...named(fields, values)],
     next: (accepted: Accepted) => `${workspace.home}/volumes/${accepted.resource_id}`,
   };

@@ -19,6 +19,7 @@ type volumeCall func(p *client.Project, ctx context.Context, vm, volume string, 
 // independentFlags are the flags of volume create that a volume of a VM cannot have.
 var independentFlags = []string{
 	"zone", "storage-class", "near-vm", "from-volume", "from-snapshot", "from-backup", "backup-disk", "description", "label", "protect", "key",
+	"no-labels",
 }
 
 func volumeCreate(a *command.App) *cobra.Command {
@@ -46,6 +47,7 @@ func volumeCreate(a *command.App) *cobra.Command {
 	flags.StringVar(&in.Description, "description", "", "description of an independent volume")
 	flags.BoolVar(&in.DeletionProtection, "protect", false, "enable deletion protection for an independent volume")
 	labels := flags.StringArrayP("label", "l", nil, "label to set, as key=value (repeatable)")
+	noLabels := flags.Bool("no-labels", false, "do not restore the labels and the description from the backup")
 	a.CompleteFlag(cmd, "zone", a.ZoneNames)
 	a.CompleteFlag(cmd, "near-vm", a.VMNames)
 	cmd.PreRunE = func(_ *cobra.Command, args []string) (err error) {
@@ -55,6 +57,7 @@ func volumeCreate(a *command.App) *cobra.Command {
 		if in.SizeGiB < 1 && (flags.Changed("size-gib") || in.FromVolume+in.FromSnapshot+in.FromBackup == "") {
 			return failure.Usage("missing_flag", "hcpctl volume create requires --size-gib")
 		}
+		in.RestoreLabels = in.FromBackup != "" && !*noLabels
 		in.Labels, err = command.ParseLabels("label", *labels)
 		return err
 	}
