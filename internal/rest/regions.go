@@ -81,6 +81,15 @@ func (s *Server) noteForwarded(c *Call, a Answer, hasSecret bool) {
 	c.Audited = err == nil // Otherwise the call gets its audit row like any other.
 }
 
+// RegionsBehind returns the regions that may not get a shared change soon. Only the home region, which commits it, names any.
+func (s *Server) RegionsBehind(c *Call) ([]string, error) {
+	cloud, err := region.Read(c.Ctx, s.Store)
+	if err != nil || !cloud.IsHome() {
+		return nil, err
+	}
+	return kind.Instance[region.Peers](s.Services).Unhealthy(c.Ctx, cloud)
+}
+
 // DropProject deletes a project, in a cloud only after every region has confirmed that it is empty.
 func (s *Server) DropProject(c *Call, p hcp.Project, version int64) (a Answer, _ error) {
 	remove := func() (err error) {

@@ -21,3 +21,18 @@ func TestARegionThatCannotCommitIsNotHealthy(t *testing.T) {
 	requireStandby("")
 	harness.AwaitRegions(t, eu.Region, us.Region)
 }
+
+// The recycle bin seemed to be enabled everywhere, although a delete in a region that was cut off stayed permanent.
+func TestAChangeOfTheRecycleBinNamesTheRegionsThatLackIt(t *testing.T) {
+	t.Parallel()
+	cloud := startCloud(t, "eu", "us")
+	eu := cloud["eu"]
+	eu.admin.does("org create shops")
+	eu.admin.does("project create shop --org shops")
+	cloud["us"].cut()
+	eu.admin.until("system status", "region us is unreachable")
+	_, stderr, err := eu.admin.try("project", "update", "shop", "--bin-hours", "72")
+	ok(t, err)
+	has(t, stderr, "region us is not healthy")
+	cloud["us"].mend()
+}

@@ -171,7 +171,16 @@ func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	behind, err := s.RegionsBehind(c)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	var warnings []string
+	for _, name := range behind {
+		warnings = append(warnings, "region "+name+" is not healthy, so VMs that are deleted there get the former bin_hours until it has "+
+			"caught up; see hcpctl region list")
+	}
 	defer s.Catalog.Projects.Forget()
-	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceUpdated,
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceUpdated, Warnings: warnings,
 		Subject: hcp.LRNOf("project", r.ID), Status: http.StatusOK, Body: projectView(p), Project: p, Data: hcp.EventData{Name: p.Name}})
 }

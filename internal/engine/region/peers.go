@@ -14,6 +14,8 @@ type Peers interface {
 	// DeleteProject calls remove in the home region once every other region has confirmed that the project is empty,
 	// and can no longer create anything in it. If that fails, the project opens again.
 	DeleteProject(ctx context.Context, s State, d Deletion, remove func() error) error
+	// Unhealthy returns the names of the other regions that are not known to get the home region's changes.
+	Unhealthy(context.Context, State) ([]string, error)
 }
 
 // Request is a request of the API. URI has no gateway's prefix.

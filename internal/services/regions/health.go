@@ -32,6 +32,17 @@ func List(ctx context.Context, store persistence.Catalogue, state region.State, 
 	return list, err
 }
 
+// Unhealthy implements region.Peers.
+func (s *Service) Unhealthy(ctx context.Context, state region.State) (names []string, _ error) {
+	list, err := List(ctx, s.Store, state, s.Clock.Now())
+	for _, r := range list {
+		if !r.Local && r.Health != v1.RegionHealthy {
+			names = append(names, r.Name)
+		}
+	}
+	return names, err
+}
+
 // DisownedBy returns a region whose word counts and that does not know this one, or "". Another follower may merely lag.
 func DisownedBy(ctx context.Context, store persistence.Catalogue, state region.State) (string, error) {
 	last, _, err := readSurvey(ctx, store)
