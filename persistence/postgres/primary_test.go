@@ -158,6 +158,7 @@ func TestAThawedPrimaryIsNotUsedAgain(t *testing.T) {
 	p := startPair(t)
 	log := &logBuffer{}
 	config := postgres.Config{URL: urlOf(t, p.url, p.toOld, p.toNext), Log: slog.New(slog.NewTextHandler(log, nil))}
+	config.AllowAsynchronous = true // The successor has no standby.
 	s, err := postgres.Open(t.Context(), config)
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
