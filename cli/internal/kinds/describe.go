@@ -69,7 +69,7 @@ func (d describer) describeFields(a *command.App, r v1.Resource) error {
 	for _, f := range d.kind.Fields {
 		if f.Type == v1.FieldObjects {
 			delete(shown.Fields, f.Name)
-		} else if r.Fields[f.Name] != nil && (f.Ref != "" || f.Type == v1.FieldMap) {
+		} else if r.Fields[f.Name] != nil && (f.Ref != "" || f.Type == v1.FieldMap || f.Money) {
 			shown.Fields[f.Name] = d.names.items(a, r, f)
 		}
 	}
