@@ -134,13 +134,24 @@ func deleteProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		err = rest.CheckTenant(r.Value.ID)
 	}
 	if err == nil && c.Word("force") != "true" {
-		err = s.Kinds.CheckNoneDeleted(c.Ctx, s.Store, r.Value.ID)
+		err = checkNothingToUndelete(s, c, r.Value.ID)
 	}
 	if err != nil {
 		return rest.Answer{}, err
 	}
 	defer s.Catalog.Projects.Forget()
 	return s.DropProject(c, r.Value, r.Version)
+}
+
+// checkNothingToUndelete looks for live resources before it looks for deleted ones. Otherwise a key that is deleted between
+// this check and the project's commit would be seen by neither.
+func checkNothingToUndelete(s *rest.Server, c *rest.Call, project hcp.ProjectID) error {
+	unused := []persistence.Reference{{Kind: persistence.RecordProject, ID: string(project)}}
+	inUse := s.Store.Commit(c.Ctx, persistence.Commit{DryRun: true, Unused: unused})
+	if err := s.Kinds.CheckNoneDeleted(c.Ctx, s.Store, project); err != nil {
+		return err
+	}
+	return inUse
 }
 
 func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
@@ -160,7 +171,16 @@ func updateProject(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
+	behind, err := s.RegionsBehind(c)
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	var warnings []string
+	for _, name := range behind {
+		warnings = append(warnings, "region "+name+" is not healthy, so VMs that are deleted there get the former bin_hours until it has "+
+			"caught up; see hcpctl region list")
+	}
 	defer s.Catalog.Projects.Forget()
-	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceUpdated,
+	return s.Commit(c, rest.Change{Records: []persistence.RecordChange{rec}, Event: hcp.EventResourceUpdated, Warnings: warnings,
 		Subject: hcp.LRNOf("project", r.ID), Status: http.StatusOK, Body: projectView(p), Project: p, Data: hcp.EventData{Name: p.Name}})
 }
