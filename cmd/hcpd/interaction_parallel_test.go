@@ -45,8 +45,8 @@ func checkParallelCreates(p *project, v variant) {
 	for _, r := range replies {
 		if !startsVMs(v.Kind) { // Ten groups of VMs would take too long, and would not fit on the simulated hosts.
 			ended := p.finish(path, r)
-			// Ten backups exceed the job queue of their VM, and ten archives the default quota of storage keys.
-			isOverLimit := ended.failure == "queue_full" || strings.Contains(ended.text, `"code":"QUOTA_EXCEEDED"`)
+			// Ten archives exceed the default quota of storage keys.
+			isOverLimit := strings.Contains(ended.text, `"code":"QUOTA_EXCEEDED"`)
 			p.expect(ended.failure == "" || isOverLimit, "one of the parallel creates has failed: %s", ended.text)
 		}
 	}

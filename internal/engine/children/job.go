@@ -75,7 +75,7 @@ func indexOf(all []hcp.Child, step, slot string) int {
 
 // Run submits the wanted children and follows them. Owned children fail the step at once, and independent ones when all have ended.
 func (j Job) Run(ctx context.Context, wanted []kind.Child, areOwned bool) ([]hcp.Child, error) {
-	all, err := j.submitMissing(ctx, wanted, areOwned)
+	all, wait, err := j.submitMissing(ctx, wanted, areOwned)
 	if err != nil {
 		return all, err
 	}
@@ -92,28 +92,29 @@ func (j Job) Run(ctx context.Context, wanted []kind.Child, areOwned bool) ([]hcp
 		return all, Failure{Child: *failed}
 	}
 	if isWaiting {
-		return all, kind.Pending{}
+		return all, kind.Pending{Wait: wait}
 	}
 	return all, nil
 }
 
-func (j Job) submitMissing(ctx context.Context, wanted []kind.Child, areOwned bool) ([]hcp.Child, error) {
-	all := slices.Clone(j.Job.Children)
+// submitMissing also returns a clause for kind.Pending.Wait if a child has found its target's queue full.
+func (j Job) submitMissing(ctx context.Context, wanted []kind.Child, areOwned bool) (all []hcp.Child, wait string, _ error) {
+	all = slices.Clone(j.Job.Children)
 	var requests []resource.Request
 	for i, c := range wanted {
 		if c.Verb = cmp.Or(c.Verb, resource.Create); areOwned && c.Verb != resource.Create {
-			return all, fmt.Errorf("the child %q is owned but not a create", c.Slot)
+			return all, "", fmt.Errorf("the child %q is owned but not a create", c.Slot)
 		}
 		if k, _ := j.Kinds.Named(c.Kind); areOwned && k.HoldsData() {
-			return all, fmt.Errorf("the child %q holds data, which its tenant could copy; declare it as a part", c.Slot)
+			return all, "", fmt.Errorf("the child %q holds data, which its tenant could copy; declare it as a part", c.Slot)
 		}
 		if slices.ContainsFunc(wanted[:i], func(other kind.Child) bool { return other.Slot == c.Slot }) { // Slots often come from the spec.
-			return all, hcp.Errorf(hcp.CodeInvalidRequest, "repeated", "the child %q is requested twice", c.Slot)
+			return all, "", hcp.Errorf(hcp.CodeInvalidRequest, "repeated", "the child %q is requested twice", c.Slot)
 		}
 		if indexOf(all, j.Intent.Step, c.Slot) < 0 {
 			r, err := j.request(c, areOwned, j.key(j.Intent.Step, c.Slot))
 			if err != nil {
-				return all, err
+				return all, "", err
 			}
 			requests = append(requests, r)
 		}
@@ -122,14 +123,16 @@ func (j Job) submitMissing(ctx context.Context, wanted []kind.Child, areOwned bo
 	for _, c := range results {
 		if !mayPass(c.Fault) && (c.Fault == nil || ctx.Err() == nil) {
 			all = append(all, c)
+		} else if c.Fault.Reason == "queue_full" {
+			wait = "it is waiting because " + c.Fault.Message
 		}
 	}
-	return all, err
+	return all, wait, err
 }
 
 // mayPass reports whether a refusal is no result, because the same request can be accepted later.
 func mayPass(f *hcp.Fault) bool {
-	return f != nil && (f.Code == hcp.CodeUnavailable || f.Reason == "frozen" || f.Reason == "observe_mode")
+	return f != nil && (f.Code == hcp.CodeUnavailable || f.Reason == "frozen" || f.Reason == "observe_mode" || f.Reason == "queue_full")
 }
 
 // Undo deletes the owned children that a step has created. wanted are those that it may have submitted.
@@ -183,7 +186,7 @@ func (j Job) Follow(ctx context.Context, c kind.Child, token string) (Status, er
 	if err != nil {
 		return Status{}, err
 	}
-	if f := results[0].Fault; mayPass(f) || f != nil && (f.Reason == "job_running" || f.Reason == "queue_full") {
+	if f := results[0].Fault; mayPass(f) || f != nil && f.Reason == "job_running" {
 		return Status{}, kind.Pending{}
 	}
 	statuses, err := Read(ctx, j.Store, results...)

@@ -94,8 +94,8 @@ func readDisks(ctx context.Context, o *Backup) (err error) {
 	}
 	job.Children, err = children.Of(job).Run(ctx, []kind.Child{child}, false)
 	if len(job.Children) == 0 || job.Children[0].Job == "" {
-		if _, isPending := errors.AsType[kind.Pending](err); isPending {
-			return kind.Pending{Renew: true} // A freeze holds it.
+		if pending, isPending := errors.AsType[kind.Pending](err); isPending {
+			return kind.Pending{Renew: true, Wait: pending.Wait} // A freeze holds it, or the VM's queue is full.
 		}
 		if backuptarget.HasReason(asOwn(err), "move_unconfirmed") {
 			job.Children = nil // The request is repeated.
