@@ -128,10 +128,22 @@ func (d deleteCheck) staysByItself(ctx context.Context, user dependent) bool {
 		isLeaving := vm.Lifecycle == hcp.LifecycleDeleting || hcp.JobKind(vm.Activity) == hcp.JobDelete
 		return err == nil && vm.Parent == "" && !isLeaving
 	}
+	if user.Kind == "volume" { // The registry lacks it, because it has its own routes.
+		return d.keepsVolume(ctx, user)
+	}
 	i := d.registry.index(user.Kind)
 	if i < 0 || user.Project == "" && d.at.Ops == nil {
 		return false
 	}
 	found, _, err := d.at.In(user.Project).Resources(d.registry[i]).Get(ctx, user.ID)
 	return err == nil && found.Parent == "" && found.State != hcp.ResourceDeleting && !isReserved(d.registry[i], found.Labels)
+}
+
+// keepsVolume is staysByItself for an independent volume. One that has a job may use the target only until that ends.
+func (d deleteCheck) keepsVolume(ctx context.Context, user dependent) bool {
+	isRecreated := func(c Change) bool {
+		return c.Kind == kindIndependentVolume && c.Verb == Create && c.Name == user.Name && c.Project == d.change.Project
+	}
+	volume, err := d.at.In(user.Project).GetVolume(ctx, user.ID)
+	return err == nil && volume.Activity == "" && !slices.ContainsFunc(d.earlier, isRecreated)
 }
