@@ -137,7 +137,7 @@ func TestEveryOptionalBodyFieldIsClassified(t *testing.T) {
 		CreatePolicy.actions CreatePolicy.org CreatePolicy.project DistributeImage.clusters PickVMs.failed_of PickVMs.filter
 		PickVMs.labels PickVMs.vms ZoneMember.pool CreateEventConsumer.types RestoreInPlace.disks UpdateNetwork.clusters
 		CreateIPPool.projects UpdateIPPool.projects AdoptQueue.project`)
-	harmless := strings.Fields(`CordonHost.reason JoinRegion.rename
+	harmless := strings.Fields(`CordonHost.reason JoinRegion.rename CompareVM.ssh_keys CompareVM.user_data
 		CustomEvent.data CustomEvent.data_base64 CustomEvent.datacontenttype CustomEvent.dataschema CustomEvent.subject
 		ImportBackups.after ApplyWithheld.resources AdoptBucket.labels AdoptBucket.name AdoptQueue.name
 		CloneVM.addresses CloneVM.description CloneVM.expires_at CloneVM.labels CloneVM.networks

@@ -29,7 +29,7 @@ func allowsLimited(r api.Route) bool {
 	k, isOfKind := kindOfRoute(r)
 	_, verb, _ := strings.Cut(strings.ReplaceAll(r.ID, "_", "-"), ".")
 	_, isVerb := k.Verb(verb)
-	isRead := slices.Contains([]string{"get", "explain", "history"}, verb) ||
+	isRead := slices.Contains([]string{"get", "explain", "history", "compare"}, verb) ||
 		slices.ContainsFunc(k.Reads, func(read v1.KindRead) bool { return read.Name == verb })
 	reachesOthers := verb == "create" || r.ID == "subscriptions.update" || r.ID == "backup_schedules.update"
 	return slices.Contains(limitedRouteIDs, r.ID) || isOfKind && !k.OpsScope && (isVerb || isRead) && !reachesOthers

@@ -70,6 +70,11 @@ func (w *world) validBody(r api.Route) any {
 		"ops.clusters.adopt_volume": `{"volume":"` + orphanVolume + `","project":"demo","name":"found","zone":"local"}`,
 		"ops.system.apply_withheld": `{"all":true,"reason":"the provider was reinstalled"}`,
 	}
+	if r.ID == "vms.compare" {
+		return `{"user_data":"x"}`
+	} else if strings.HasSuffix(r.ID, ".compare") {
+		return `{"secrets":{}}`
+	}
 	if own := w.keyVaultBody(r) + w.serviceBusBody(r); own != "" {
 		return own
 	}

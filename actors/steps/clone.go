@@ -93,12 +93,12 @@ func sourceChanged(cause error) saga.Result {
 // holdForClone lasts as long as the clone may read this VM's disks. It fails if the VM is started outside HCP, which
 // fails the clone too.
 func holdForClone(ctx context.Context, in saga.Input) saga.Result {
-	_, jobs, err := in.Peers.Load(ctx, in.Job.Params.Peer)
+	clone, jobs, err := in.Peers.Load(ctx, in.Job.Params.Peer)
 	switch {
 	case err != nil && !hcp.IsCode(err, hcp.CodeNotFound):
 		return saga.Fail(err)
 	case len(jobs) == 0 || !readsSource(jobs[0]):
-		return saga.Finish("")
+		return endHold(ctx, in, clone, jobs)
 	case in.Round%holdCheckEvery == 0:
 		obs, res, ok := ours(ctx, in)
 		if !ok {
@@ -109,6 +109,24 @@ func holdForClone(ctx context.Context, in saga.Input) saga.Result {
 		}
 	}
 	return saga.Result{Outcome: saga.Again, After: min(pause(in.Round), holdPause), IsQueued: true}
+}
+
+// endHold releases the source. If a queued job will destroy its disks, the hold lasts as long as the clone's job, because a
+// rollback removes the copy, and it succeeds only if the clone exists.
+func endHold(ctx context.Context, in saga.Input, clone hcp.VM, cloning []hcp.Job) saga.Result {
+	_, queued, err := in.Peers.Load(ctx, in.VM.ID)
+	isThisHold := func(a hcp.AwaitedJob) bool { return a.ID == in.Job.ID }
+	switch {
+	case err != nil:
+		return saga.Fail(err)
+	case !slices.ContainsFunc(queued, func(j hcp.Job) bool { return slices.ContainsFunc(j.Params.After, isThisHold) }):
+		return saga.Finish("")
+	case len(cloning) > 0 && cloning[0].Kind == hcp.JobClone && cloning[0].Phase == hcp.PhaseForward:
+		return saga.Result{Outcome: saga.Again, After: holdPause, IsQueued: true}
+	case clone.ID == "" || clone.Cloning:
+		return never(hcp.CodeConflict, "clone_failed", "the clone was not created")
+	}
+	return saga.Finish("")
 }
 
 func readsSource(j hcp.Job) bool {

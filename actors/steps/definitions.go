@@ -30,13 +30,13 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 			{Name: "verify", Do: verifyRunning, Reads: true},
 		}},
 		{Kind: hcp.JobDelete, Steps: []saga.Step{
-			{Name: "stop", Do: forceOff},
+			{Name: "stop", Do: afterBackups(forceOff)},
 			{Name: "delete", Do: recordingKeptDisks(deleteMachine), Follows: true},
 			{Name: "verify", Do: verifyGone, Reads: true},
 			{Name: "volumes", Do: leaveVolumes, Follows: true},
 		}},
 		{Kind: hcp.JobBin, Steps: []saga.Step{
-			{Name: "stop", Do: putOff, Cancellable: true},
+			{Name: "stop", Do: afterBackups(putOff), Cancellable: true},
 		}},
 		{Kind: hcp.JobRefresh, Steps: []saga.Step{
 			{Name: "read", Do: read, Reads: true, Cancellable: true},
@@ -61,7 +61,7 @@ func Definitions() map[hcp.JobKind]saga.Definition {
 			{Name: "snapshot", Do: takeSnapshot, Undo: dropSnapshot, Cancellable: true},
 		}},
 		{Kind: hcp.JobRevert, Steps: []saga.Step{
-			{Name: "revert", Do: revertSnapshot},
+			{Name: "revert", Do: afterBackups(revertSnapshot)},
 		}},
 		{Kind: hcp.JobDeleteSnapshot, Steps: []saga.Step{
 			{Name: "delete", Do: deleteSnapshot},

@@ -30,7 +30,7 @@ func volumeJobs() []saga.Definition {
 			{Name: "grow", Do: growVolume, Cancellable: true},
 		}},
 		{Kind: hcp.JobDeleteVolume, Steps: []saga.Step{
-			{Name: "delete", Do: dropVolume},
+			{Name: "delete", Do: afterBackups(dropVolume)},
 		}},
 	}
 }

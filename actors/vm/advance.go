@@ -67,6 +67,10 @@ func keepsPower(kind hcp.JobKind) bool {
 
 // Failed chooses another provider ID if a stranger has ours, and notes a call that may still take effect.
 func (t *turn) Failed(job *hcp.Job, e *hcp.Error) (isHandled bool) {
+	if e.Reason == hcp.ReasonCopyFailed {
+		t.FailForCopy(e)
+		return true
+	}
 	if e.Reason == "ref_taken" && len(job.TakenRefs) < maxTakenRefs && t.vm.Ref != nil && (!job.Kind.IsMove() || job.Current().Name == "create") {
 		t.prepareAgain(job)
 		return true

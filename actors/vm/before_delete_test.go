@@ -73,3 +73,40 @@ func TestADeleteBehindALongBackupHasTimeToRun(t *testing.T) {
 		t.Errorf("the backup is %s, and the delete has %s left", st.Last.State, left)
 	}
 }
+
+// CV6: a delete that had waited for a backup also ran after that had failed.
+func TestWhatWaitsForABackupFailsWithIt(t *testing.T) {
+	const volume, snapshot = hcp.VolumeID("vol_data"), hcp.SnapshotID("snap_old")
+	backup := hcp.Command{Verb: hcp.VerbBackup, Backup: &hcp.Backup{Disks: []hcp.BackupDisk{{Name: "boot"}, {Name: "data", Volume: volume}}}}
+	for name, cmd := range map[string]hcp.Command{
+		"delete":        {Verb: hcp.VerbDelete},
+		"bin":           {Verb: hcp.VerbDelete, Delete: &hcp.DeleteVM{Retention: time.Hour}},
+		"delete_volume": {Verb: hcp.VerbDeleteVolume, Volume: &hcp.VolumeWish{ID: volume}},
+		"revert":        {Verb: hcp.VerbRevert, Snapshot: &hcp.SnapshotVM{ID: snapshot}},
+	} {
+		c, st := newCore(), stoppedWithDisk()
+		st.VM.Power, st.VM.Desired.Power = hcp.PowerRunning, hcp.PowerRunning
+		st.VM.Volumes = []hcp.Volume{{ID: volume, Name: "data", SizeGiB: 1, State: hcp.VolumeDetached}}
+		st.VM.Snapshots = []hcp.Snapshot{{ID: snapshot, Name: "old", State: hcp.SnapshotReady, Flavor: st.VM.Flavor, Volumes: &[]hcp.VolumeID{}}}
+		st = accept(t, c, accept(t, c, st, backup), cmd)
+		copying := st.Jobs[0].ID
+		full := saga.Result{Outcome: saga.Failed, NoRetry: true, Err: hcp.Errorf(hcp.CodeConflict, "full", "the target is full")}
+		d := c.Advance(st, *st.Running, []saga.StepResult{{Index: st.Running.Step, Result: full}}, t0)
+		for d.State.Running != nil {
+			d = c.Advance(d.State, *d.State.Running, results(c, d.State), t0)
+		}
+		job, vm := d.Done[len(d.Done)-1], d.State.VM
+		if job.Kind.Word() != name || job.State != hcp.JobFailed || job.Error.Reason != hcp.ReasonCopyFailed {
+			t.Fatalf("%s: the last job is %+v", name, job)
+		}
+		if text := job.Error.Message; !strings.Contains(text, string(copying)) || !strings.Contains(text, "the target is full") {
+			t.Errorf("%s: the error is %q", name, text)
+		}
+		if vm.State() != hcp.StateRunning || vm.Desired.Power != hcp.PowerRunning || vm.Bin != nil || len(vm.Volumes) != 1 {
+			t.Errorf("%s: the VM is %+v", name, vm)
+		}
+		if got, want := runAll(c, accept(t, c, d.State, cmd), t0), []string{name + " succeeded"}; !slices.Equal(got, want) {
+			t.Errorf("the repeated request ended as %q, want %q", got, want)
+		}
+	}
+}

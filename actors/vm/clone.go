@@ -69,6 +69,17 @@ func (p peers) Load(ctx context.Context, id hcp.VMID) (hcp.VM, []hcp.Job, error)
 	return st.VM, st.Jobs, err
 }
 
+func (p peers) ParentOf(ctx context.Context, id hcp.JobID) (hcp.Job, error) {
+	job, err := p.deps.Store.GetJob(ctx, "", id)
+	if err != nil {
+		return hcp.Job{}, err
+	}
+	if job.Parent == nil {
+		return hcp.Job{}, hcp.NotFound("job")
+	}
+	return p.deps.Store.GetJob(ctx, "", hcp.JobID(job.Parent.ID))
+}
+
 func (p peers) Send(ctx context.Context, cmd hcp.Command) error {
 	cmd.ID, cmd.Call = hcp.CommandID(p.deps.Core.NewID(hcp.KindCommand)), hcp.Call{Actor: journal.System, Action: string(cmd.Verb)}
 	answer, err := p.deps.Send(ctx, cmd)

@@ -81,6 +81,7 @@ func (t *turn) Ending(job *hcp.Job) {
 	t.settleVolume(job)
 	t.settleNIC(job)
 	t.settleBin(job)
+	t.settleLackingCopy(job)
 	t.settleRefusedStop(job)
 	t.settleMigration(job)
 	t.settleStorageMigration(job)

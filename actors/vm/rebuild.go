@@ -29,8 +29,9 @@ func (t *turn) acceptRebuild(cmd hcp.Command) (Decision, error) {
 		power = vm.Desired.Power
 	}
 	t.Commit.Needs = append(t.Commit.Needs, persistence.Reference{Kind: persistence.RecordImage, ID: string(cmd.Rebuild.Image.ID)})
-	return t.accepted(cmd, t.enqueue(hcp.JobRebuild,
-		hcp.JobParams{Rebuild: cmd.Rebuild, StopMode: hcp.StopGraceful, StopAnyway: true, StartAfter: power == hcp.PowerRunning}))
+	return t.accepted(cmd, t.enqueue(hcp.JobRebuild, hcp.JobParams{
+		Rebuild: cmd.Rebuild, StopMode: hcp.StopGraceful, StopAnyway: true, StartAfter: power == hcp.PowerRunning, After: t.copiesOf(""),
+	}))
 }
 
 // checkWhole refuses the commands that need a VM which exists on its hypervisor with all its volumes.

@@ -56,7 +56,8 @@ func (t *turn) acceptRevert(cmd hcp.Command) (Decision, error) {
 	if err != nil {
 		return Decision{}, err
 	}
-	job := t.enqueue(hcp.JobRevert, hcp.JobParams{Snapshot: s.ID, Memory: s.HasMemory, Flavor: &flavor, Revert: &options, Affected: affected})
+	job := t.enqueue(hcp.JobRevert,
+		hcp.JobParams{Snapshot: s.ID, Memory: s.HasMemory, Flavor: &flavor, Revert: &options, Affected: affected, After: t.copiesOf("")})
 	t.vm.Desired.Power, _ = job.PowerAfter()
 	return t.accepted(cmd, job)
 }

@@ -49,6 +49,9 @@ func (t *turn) acceptVolume(cmd hcp.Command, kind hcp.JobKind) (Decision, error)
 		return Decision{}, err
 	}
 	params.VolumeName = vm.Volumes[i].Name
+	if kind == hcp.JobDeleteVolume {
+		params.After = t.copiesOf(wish.ID)
+	}
 	return t.accepted(cmd, t.enqueue(kind, params))
 }
 

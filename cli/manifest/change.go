@@ -50,6 +50,8 @@ type Change struct {
 	Verb    Verb    `json:"verb"`
 	Fields  []Field `json:"fields,omitempty"`
 	Why     string  `json:"why,omitempty"` // of what is impossible
+	// Unapplied are the fields that differ, but that neither change nor keep the rest of the document from being applied.
+	Unapplied []Field `json:"unapplied,omitempty"`
 	// Skipped says why a document is ignored, and Warning why a part of it is.
 	Skipped string `json:"skipped,omitempty"`
 	Warning string `json:"warning,omitempty"`

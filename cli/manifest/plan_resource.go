@@ -69,7 +69,7 @@ func planResource(w *World, d Document) Change {
 		}
 	case c.now.Activity != "":
 		c.Busy = hcp.VMID(c.now.ID)
-		c.update(w.previews[d.key()])
+		c.update(w.previews[d.key()], w.compared[d.key()])
 		c.Judge = nil
 	case failedjob.Verb(*c.now) == "create" && !isOutdated(c.now.LastJob):
 		c.delete()
@@ -80,7 +80,7 @@ func planResource(w *World, d Document) Change {
 		c.refuse(hcp.Errorf(hcp.CodeConflict, "in_error", "%s is in the error state", c.Title()).
 			WithHint("see hcpctl " + c.spec.Kind.Name + " explain " + c.now.ID))
 	default:
-		c.update(w.previews[d.key()])
+		c.update(w.previews[d.key()], w.compared[d.key()])
 	}
 	if w.isComing(thing("Project", "", c.Project)) {
 		c.Judge = nil
@@ -97,11 +97,7 @@ func planResource(w *World, d Document) Change {
 func (c *resourceChange) warning() string {
 	warnings := []string{c.spec.quoteWarning()}
 	for _, f := range c.spec.Kind.Fields {
-		switch isSet := c.spec.Fields[f.Name] != nil; {
-		case f.Secret && isSet && c.now != nil && failedjob.Verb(*c.now) != "create":
-			warnings = append(warnings, "spec."+f.Name+" is used only at creation, because a stored secret cannot be compared; "+
-				"see hcpctl "+c.spec.Kind.Name+" update --help")
-		case f.Once && !isSet && c.now == nil:
+		if f.Once && c.spec.Fields[f.Name] == nil && c.now == nil {
 			warnings = append(warnings, "apply does not show the generated "+f.Name+"; to get it, use hcpctl "+c.spec.Kind.Name+" create")
 		}
 	}
@@ -153,7 +149,7 @@ func (c *resourceChange) create() {
 }
 
 // update sends the fields that differ once the server has normalized them.
-func (c *resourceChange) update(p preview) {
+func (c *resourceChange) update(p preview, secrets []v1.ComparedField) {
 	c.warnOfOtherSource()
 	body := map[string]any{}
 	for _, f := range c.inventory.differing(c.spec, *c.now) {
@@ -184,6 +180,7 @@ func (c *resourceChange) update(p preview) {
 		c.refuse(p.err)
 		return
 	}
+	c.updateSecrets(secrets, body)
 	if labels := c.Document.Meta.Labels; labels != nil && !maps.Equal(labels, c.now.Labels) {
 		body["labels"] = labels
 		c.mapping("labels", c.now.Labels, labels)
@@ -209,7 +206,7 @@ func equalButForSpace(stored, want any) bool {
 }
 
 // differing returns the declared fields that do not have the stored value, except the source of a backup or snapshot,
-// and secrets, which cannot be compared.
+// and secrets, which World.Compare covers.
 func (in *inventory) differing(spec *Resource, now v1.Resource) []v1.KindField {
 	return slices.DeleteFunc(spec.declared(), func(f v1.KindField) bool {
 		return f.Secret || slices.Contains(spec.Kind.CopyOf, f.Name) || !in.differs(spec, now, f)

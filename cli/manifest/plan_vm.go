@@ -63,6 +63,7 @@ func planVM(w *World, d Document) Change {
 	case len(addresses) > 0 && !maps.EqualFunc(addresses, now.FixedAddresses, isAddress):
 		return c.fixedNICs("addresses", cmp.Or(brief("", asLoose(now.FixedAddresses)), "none"), brief("", asLoose(want.Addresses)))
 	}
+	c.noteUnapplied(w.compared[d.key()])
 	c.updateVM(now, d.Meta.Labels, want)
 	c.setSecurityGroups(p.resources, now, want)
 	return c.workOnVM(w, p, now, want)

@@ -248,7 +248,7 @@ func (r Resource) schemaOf(fields []v1.KindField) *Schema {
 			s.Description += ". Cannot be changed later"
 		}
 		if f.Secret { // Even a required one may be omitted once the resource exists, as in an export.
-			s.MinLength, s.Description = 1, s.Description+". Used only at creation"
+			s.MinLength = 1
 		} else if f.Required {
 			spec.Required = append(spec.Required, f.Name)
 		}

@@ -28,6 +28,8 @@ type World struct {
 	attached map[string]bool
 	// previews are by the key of their document.
 	previews map[string]preview
+	// compared has the results of Compare, by the key of their document.
+	compared map[string][]v1.ComparedField
 	// isElsewhere is by the LRNs that the server was asked about.
 	isElsewhere map[string]bool
 }

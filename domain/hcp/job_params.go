@@ -14,7 +14,7 @@ type JobParams struct {
 	// StopAnyway: a guest that does not shut down in time has its power cut.
 	StopAnyway  bool `json:"stop_anyway,omitempty"`
 	DropVolumes bool `json:"drop_volumes,omitempty"` // delete: the data volumes, too
-	// After are the jobs that were copying the VM's disks when its delete was accepted.
+	// After are the jobs that were copying the data that this one destroys when it was accepted. It runs only if they succeed.
 	After []AwaitedJob `json:"after,omitempty"`
 
 	Volume       VolumeID `json:"volume,omitempty"` // of a job about one

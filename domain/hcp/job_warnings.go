@@ -19,8 +19,8 @@ const WarningUnconfirmed = "the change is saved, but a host that serves this pro
 func (j Job) warnings() []string {
 	warnings := j.Params.Rebuild.warnings()
 	for _, copying := range j.Params.After {
-		warnings = append(warnings, fmt.Sprintf("the delete runs after %s (%s), which copies the VM's disks; "+
-			"it also runs if that job fails or is cancelled", copying.ID, copying.Kind))
+		warnings = append(warnings, fmt.Sprintf("this job waits for %s (%s), which copies the data; "+
+			"unless that job succeeds, this one fails and changes nothing", copying.ID, copying.Kind))
 	}
 	if slices.ContainsFunc(j.Steps, func(s Step) bool { return s.Note == NoteUnconfirmed }) {
 		warnings = append(warnings, WarningUnconfirmed)

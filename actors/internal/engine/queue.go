@@ -132,6 +132,10 @@ func (t *Turn) Finish(state hcp.JobState) {
 	t.passOnExtension()
 	t.Jobs, t.Next = t.Jobs[1:], nil
 	for len(t.Jobs) > 0 {
+		if LacksCopy(t.Head()) {
+			t.endQueued(0, hcp.JobFailed)
+			continue
+		}
 		reason := t.rules.Skip(t.Head())
 		if reason == "" {
 			t.StartHead()
@@ -157,9 +161,15 @@ func (t *Turn) passOnExtension() {
 // cancelQueued ends a job that has not started.
 func (t *Turn) cancelQueued(i int, reason string) {
 	job := &t.Jobs[i]
-	job.State, job.FinishedAt = hcp.JobCancelled, t.Now
 	job.Cancel = &hcp.CancelRequest{Actor: t.Call.Actor, Reason: reason, At: t.Now}
 	job.Error = hcp.Errorf(hcp.CodeCancelled, reason, "the job was cancelled before it started").Fault()
+	t.endQueued(i, hcp.JobCancelled)
+}
+
+// endQueued ends a job that has not started, and already has its error.
+func (t *Turn) endQueued(i int, state hcp.JobState) {
+	job := &t.Jobs[i]
+	job.State, job.FinishedAt = state, t.Now
 	for s := range job.Steps {
 		job.Steps[s].State = hcp.StepSkipped
 	}
@@ -170,6 +180,9 @@ func (t *Turn) cancelQueued(i int, reason string) {
 // ended records the end of a job.
 func (t *Turn) ended(job hcp.Job) {
 	t.rules.Ending(&job)
+	if job.State != hcp.JobSucceeded {
+		t.noteFailedCopy(job)
+	}
 	job.Error = job.Error.Final()
 	last := job.Clone()
 	for i := range last.Steps {

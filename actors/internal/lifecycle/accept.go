@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/lotuscloud/hcp/actors/internal/engine"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
@@ -85,13 +86,16 @@ func (t *turn) change(cmd hcp.Command, retryOf *hcp.EarlierJob) (*hcp.Job, error
 		return nil, err
 	}
 	t.res = next
-	if job := t.Joinable(jobKind); job != nil && reflect.DeepEqual(job.Params, params) {
+	if jobKind.Word() == resource.Delete && t.res.Forced {
+		t.hurryDelete(jobKind)
+	}
+	if job := t.Joinable(jobKind); job != nil && asksTheSame(job.Params, params) {
 		t.Join(job)
 		return job, nil
 	}
 	switch jobKind.Word() {
 	case resource.Delete:
-		t.CancelAll("deleted")
+		params.After = t.cancelForDelete()
 	case resource.Update:
 		if len(t.kind.Steps(jobKind)) == 0 {
 			t.res.ObservedGeneration = t.res.Generation
@@ -103,6 +107,37 @@ func (t *turn) change(cmd hcp.Command, retryOf *hcp.EarlierJob) (*hcp.Job, error
 		t.res.State = hcp.ResourceUpdating
 	}
 	return t.enqueue(jobKind, params, retryOf), nil
+}
+
+func asksTheSame(queued, asked hcp.JobParams) bool {
+	queued.After = nil
+	return reflect.DeepEqual(queued, asked)
+}
+
+// cancelForDelete cancels all jobs but those that make recovery data, and returns these. A forced delete cancels all.
+func (t *turn) cancelForDelete() (awaited []hcp.AwaitedJob) {
+	var kept []hcp.JobID
+	for _, job := range t.Jobs {
+		if t.hasDataFor(job.Kind) && engine.IsAdvancing(job) && !t.res.Forced {
+			kept, awaited = append(kept, job.ID), append(awaited, hcp.AwaitedJob{ID: job.ID, Kind: job.Kind})
+		}
+	}
+	t.CancelExcept("deleted", kept)
+	return awaited
+}
+
+// hurryDelete makes a delete that was accepted without force stop waiting for recovery data.
+func (t *turn) hurryDelete(jobKind hcp.JobKind) {
+	if job := t.Joinable(jobKind); job != nil && job.StartedAt.IsZero() && len(job.Params.After) > 0 {
+		job.Params.After, job.Error = nil, nil
+		t.Trail(job, "a later request has forced the delete")
+		t.CancelExcept("deleted", []hcp.JobID{job.ID})
+	}
+}
+
+// hasDataFor reports whether a kind of job makes recovery data, and the resource has been created, so that it has any.
+func (t *turn) hasDataFor(job hcp.JobKind) bool {
+	return t.kind.MakesRecoveryData(job) && t.res.ObservedGeneration > 0
 }
 
 // checkState refuses a verb that the resource's state or its jobs do not allow. A delete is always allowed.

@@ -94,6 +94,9 @@ func (t *turn) JobEvent(typ hcp.EventType, job *hcp.Job) {
 
 // Skip cancels the kind's own operations once the create or update before them has failed, unless they allow that.
 func (t *turn) Skip(job *hcp.Job) (reason string) {
+	if t.res.State == hcp.ResourceDeleting && t.hasDataFor(job.Kind) { // The delete waits for it.
+		return ""
+	}
 	if in := t.kind.VerbOf(job.Kind).In; in != nil && t.res.HasFailedUpdate() && slices.Contains(*in, string(hcp.ResourceError)) {
 		return ""
 	}
@@ -153,6 +156,11 @@ func (t *turn) Ending(job *hcp.Job) {
 		t.keepData(job)
 	case t.kind.Ops, verb == resource.Delete && (ok || job.Abandoned != nil && !job.StartedAt.IsZero()):
 		t.res.State = hcp.ResourceDeleted
+	case verb == resource.Delete && engine.LacksCopy(job):
+		t.res.State, t.res.Forced = hcp.ResourceActive, false
+		if t.res.ObservedGeneration < t.res.Generation { // An update had failed, or the delete has cancelled one.
+			t.res.State = hcp.ResourceError
+		}
 	case verb == resource.Delete:
 		t.res.State = hcp.ResourceError
 	case ok && t.kind.Revives(job.Kind, t.res.Meta) && t.res.ObservedGeneration == t.res.Generation:

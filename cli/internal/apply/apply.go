@@ -140,7 +140,8 @@ func DiffCommand(a *command.App) *cobra.Command {
 		if err := p.show(); err != nil {
 			return err
 		}
-		if *detailed && slices.ContainsFunc(p.changes, func(c manifest.Change) bool { return c.Verb != manifest.Keep }) {
+		differs := func(c manifest.Change) bool { return c.Verb != manifest.Keep || len(c.Unapplied) > 0 }
+		if *detailed && slices.ContainsFunc(p.changes, differs) {
 			return command.Verdict(hcp.ExitChanges)
 		}
 		return nil
@@ -230,6 +231,9 @@ func readPlan(ctx context.Context, a *command.App, f *fileFlags, gone bool) (*pl
 	if gone {
 		p.changes = manifest.PlanDelete(p.world, p.docs)
 	} else {
+		if err := p.world.Compare(client.OnWarning(ctx, nil), p.clients, p.docs); err != nil {
+			return nil, a.About("", "", "").Failed(err)
+		}
 		p.changes = manifest.Plan(p.world, p.docs)
 	}
 	for _, c := range p.changes {
@@ -238,6 +242,11 @@ func readPlan(ctx context.Context, a *command.App, f *fileFlags, gone bool) (*pl
 		}
 		if c.Skipped != "" && !a.IsForPeople() { // People see it in the plan.
 			a.Warn(c.At + ": " + c.Title() + " is skipped: " + c.Skipped)
+		}
+		for _, f := range c.Unapplied {
+			if !a.IsForPeople() {
+				a.Warn(c.At + ": " + c.Title() + ": " + fieldText(f))
+			}
 		}
 		if vm, ok := c.Document.Spec.(*manifest.VM); ok && !gone {
 			WarnAboutUserData(a, c.Document.At(), []byte(vm.UserData))

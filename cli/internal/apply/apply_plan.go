@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/api/client"
@@ -170,7 +171,10 @@ var changeSigns = map[manifest.Verb]struct {
 	sign  string
 	paint display.Colour
 }{manifest.Create: {"+", display.Green}, manifest.Update: {"~", display.Yellow}, manifest.Delete: {"-", display.Red},
-	manifest.Never: {"!", display.Red}}
+	manifest.Never: {"!", display.Red}, unapplied: {"!", display.Yellow}}
+
+// unapplied stands in a plan's text for a resource that differs only in fields that apply leaves alone.
+const unapplied = "unapplied"
 
 // skipped is the result of a document that is ignored.
 const skipped = "skipped"
@@ -184,6 +188,9 @@ func planText(changes []manifest.Change, paint bool) string {
 			count[skipped]++
 			b.WriteString(display.Printable("Skipped "+c.Title()+" ("+c.At+"): "+c.Skipped) + "\n")
 			continue
+		}
+		if c.Verb == manifest.Keep && len(c.Unapplied) > 0 {
+			c.Verb = unapplied
 		}
 		count[c.Verb]++
 		if c.Busy != "" {
@@ -201,7 +208,7 @@ func planText(changes []manifest.Change, paint bool) string {
 		}
 		s := changeSigns[c.Verb]
 		b.WriteString(s.paint.Paint(s.sign+" "+display.Printable(head), paint) + "\n")
-		for _, f := range c.Fields {
+		for _, f := range slices.Concat(c.Fields, c.Unapplied) {
 			b.WriteString("    " + display.Printable(fieldText(f)) + "\n")
 		}
 		if c.Why != "" {
@@ -226,6 +233,9 @@ func planText(changes []manifest.Change, paint bool) string {
 		if n := count[v.verb]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, v.text))
 		}
+	}
+	if count[unapplied] > 0 {
+		parts = append(parts, fmt.Sprintf("%d with differences that apply cannot change", count[unapplied]))
 	}
 	if count[skipped] > 0 {
 		parts = append(parts, fmt.Sprintf("%d skipped", count[skipped]))

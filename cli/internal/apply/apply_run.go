@@ -201,7 +201,11 @@ func (r *applying) quiet(ctx context.Context, c manifest.Change) (manifest.Chang
 }
 
 func (r *applying) again(ctx context.Context, c manifest.Change) (manifest.Change, error) {
-	now, err := manifest.Read(ctx, r.clients, []manifest.Document{c.Document})
+	docs := []manifest.Document{c.Document}
+	now, err := manifest.Read(ctx, r.clients, docs)
+	if err == nil && c.Verb != manifest.Delete {
+		err = now.Compare(ctx, r.clients, docs)
+	}
 	if err != nil {
 		return c, at(r.a, c).About(c.Noun(), c.Name, "get").Failed(err)
 	}

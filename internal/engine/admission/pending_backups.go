@@ -12,9 +12,10 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// A backup opens its repository before it queues a job on its VM, which usually takes a second or two.
+// A backup opens its repository before it queues a job on its VM, which usually takes a second or two. The wait ends
+// before the default timeout of a request.
 const (
-	backupStartWait = 10 * time.Second
+	backupStartWait = 8 * time.Second
 	backupStartPoll = 100 * time.Millisecond
 )
 
@@ -23,7 +24,7 @@ func destroysDisks(verb hcp.Verb) bool {
 	return slices.Contains([]hcp.Verb{hcp.VerbDelete, hcp.VerbDeleteVolume, hcp.VerbRebuild, hcp.VerbRevert, hcp.VerbRestoreInPlace}, verb)
 }
 
-// awaitPendingBackups keeps such a command from overtaking a backup that was accepted before it. Once the backup has its job
+// awaitPendingBackups keeps such a command from overtaking a backup that was accepted before it. While the backup has its job
 // in the VM's queue, that queue keeps the order.
 func (s *Service) awaitPendingBackups(ctx context.Context, a *Attempt, cmd hcp.Command) error {
 	if !destroysDisks(cmd.Verb) || s.isResource(cmd) {
@@ -32,12 +33,23 @@ func (s *Service) awaitPendingBackups(ctx context.Context, a *Attempt, cmd hcp.C
 	began := s.Clock.Mono()
 	ticks, stop := s.Clock.NewTicker(backupStartPoll)
 	defer stop()
+	awaited := map[hcp.JobID]hcp.ProjectID{}
+	var refusal error
 	for {
-		job, err := s.pendingBackup(ctx, a, cmd.VM)
-		if err != nil || job == nil {
+		jobs, err := s.pendingBackups(ctx, a, cmd.VM)
+		if refusal != nil && ctx.Err() != nil { // The request's timeout has cut the read.
+			return refusal
+		} else if err != nil {
 			return err
 		}
-		refusal := hcp.Errorf(hcp.CodeConflict, "backup_pending", "the backup %s has not begun to read the VM's disks yet", job.VMName).
+		if len(jobs) == 0 {
+			return s.refuseFailedBackups(ctx, awaited)
+		}
+		for _, job := range jobs {
+			awaited[job.ID] = job.Project
+		}
+		job := jobs[0]
+		refusal = hcp.Errorf(hcp.CodeConflict, "backup_pending", "the backup %s of the VM's disks is not complete yet", job.VMName).
 			WithHint("wait for the backup, or cancel its job").WithDetail("job_id", string(job.ID))
 		if s.Clock.Mono()-began >= backupStartWait {
 			return refusal
@@ -50,8 +62,22 @@ func (s *Service) awaitPendingBackups(ctx context.Context, a *Attempt, cmd hcp.C
 	}
 }
 
-// pendingBackup returns the job of a backup that has yet to ask the VM for its disks, or nil.
-func (s *Service) pendingBackup(ctx context.Context, a *Attempt, id hcp.VMID) (*hcp.Job, error) {
+// refuseFailedBackups refuses a command that has waited for a backup which has failed outside the VM's queue.
+func (s *Service) refuseFailedBackups(ctx context.Context, awaited map[hcp.JobID]hcp.ProjectID) error {
+	for id, project := range awaited {
+		job, err := s.Store.GetJob(ctx, project, id)
+		if err != nil {
+			return err
+		}
+		if job.State != hcp.JobSucceeded && (job.State.Final() || isEnding(job)) {
+			return hcp.MissingCopy(job)
+		}
+	}
+	return nil
+}
+
+// pendingBackups returns the jobs of the backups that have yet to ask the VM for its disks, or to complete their copy.
+func (s *Service) pendingBackups(ctx context.Context, a *Attempt, id hcp.VMID) (jobs []hcp.Job, _ error) {
 	k := a.Found
 	if k == nil || k.VM.ID != id {
 		found, err := s.Store.GetVM(ctx, "", string(id))
@@ -67,28 +93,41 @@ func (s *Service) pendingBackup(ctx context.Context, a *Attempt, id hcp.VMID) (*
 		return nil, err
 	}
 	for _, backup := range backups {
-		if !willRead(backup.Status.Private, k.VM) {
+		if !isOf(backup.Status.Private, k.VM) {
 			continue
 		}
 		st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, backup.ID)
 		if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 			return nil, err
 		}
-		if len(st.Jobs) > 0 && !hasAskedVM(st.Jobs[0]) {
-			return &st.Jobs[0], nil
+		if len(st.Jobs) == 0 || isEnding(st.Jobs[0]) {
+			continue
+		}
+		isQueued, err := s.isInQueueOfVM(ctx, st.Jobs[0])
+		if err != nil {
+			return nil, err
+		}
+		if !isQueued {
+			jobs = append(jobs, st.Jobs[0])
 		}
 	}
-	return nil, nil
+	return jobs, nil
 }
 
-// willRead reports whether a backup lacks a disk of the VM.
-func willRead(b catalog.StoredBackup, vm hcp.VM) bool {
-	return slices.ContainsFunc(b.Disks, func(disk hcp.BackupDisk) bool {
-		return disk.Snapshot == "" && (b.VM != nil && b.VM.ID == vm.ID || vm.VolumeAt(disk.Volume) >= 0)
+// isOf reports whether a backup that HCP is taking has a disk of the VM.
+func isOf(b catalog.StoredBackup, vm hcp.VM) bool {
+	return !b.IsImported && slices.ContainsFunc(b.Disks, func(disk hcp.BackupDisk) bool {
+		return b.VM != nil && b.VM.ID == vm.ID || vm.VolumeAt(disk.Volume) >= 0
 	})
 }
 
-// hasAskedVM also holds for a job that is ending, and will not ask.
-func hasAskedVM(job hcp.Job) bool {
-	return job.Cancel != nil || job.Phase != hcp.PhaseForward || len(job.Children) > 0 && job.Children[0].Job != ""
+func isEnding(job hcp.Job) bool { return job.Cancel != nil || job.Phase != hcp.PhaseForward }
+
+// isInQueueOfVM reports whether a backup has asked the VM for its disks, and the VM has not finished reading them.
+func (s *Service) isInQueueOfVM(ctx context.Context, backup hcp.Job) (bool, error) {
+	if len(backup.Children) == 0 || backup.Children[0].Job == "" {
+		return false, nil
+	}
+	reading, err := s.Store.GetJob(ctx, backup.Project, backup.Children[0].Job)
+	return !reading.State.Final(), err
 }

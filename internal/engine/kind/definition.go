@@ -59,6 +59,12 @@ type Definition[S, T any] struct {
 	// Derive returns the fields with secret,once that follow from a resource's ID and a key of the installation. The
 	// response to the create has them, and they are stored nowhere.
 	Derive DeriveFunc
+	// Compare tells clients whether a value differs from what Prepare has kept of a write-only field. The spec has the
+	// value. A kind with such a field needs it, and the engine compares all other secrets. It must have no effect.
+	Compare func(context.Context, Object[S, T], Env) (Difference, error)
+	// CompareNeeds is the action that reads the secrets, if there is one, because a comparison confirms a guess. It
+	// defaults to that of an update, which can replace them.
+	CompareNeeds string
 	// Usage names what a resource counts toward in addition to the number of resources of its kind. A nil function
 	// leaves the amount to Env.Count.
 	Usage map[hcp.Resource]func(S) int64
@@ -201,6 +207,9 @@ type Verb[S, T any] struct {
 	// Revives allows the verb after a delete has failed. Its success proves the resource whole, and makes it active again.
 	// If an update had failed before the delete, the resource returns to that state, in which it can be updated.
 	Revives bool
+	// MakesRecoveryData marks a verb such as a backup. A delete without force waits for its job instead of cancelling it, and
+	// fails without a change unless that job succeeds. Its steps must work while the resource is in the state deleting.
+	MakesRecoveryData bool
 	// Args is an example of the verb's arguments: a struct with tags like those of a spec. See ArgsOf.
 	Args any
 	// In has the states and phases that allow the verb. The state error stands for a failed update. Without In, the verb

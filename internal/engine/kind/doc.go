@@ -27,7 +27,7 @@
 //   - secret: The string is stored sealed, and only steps and sensitive reads get it. A request, Admit or Prepare sets it.
 //     In an update it is empty unless it changes, and Object.FormerSecrets has what it replaces until an update succeeds.
 //   - write_only: Only Admit, Prepare and Verb.Change get the secret, and HCP stores only what they pass to Env.Keep.
-//     Clients send it byte for byte and keep no copy.
+//     Clients send it byte for byte and keep no copy. Definition.Compare tells them whether it has changed.
 //   - once: If Admit, Prepare or Derive generates the secret, the first response has it. A derived one is not stored.
 //   - protects: The bool deletion_protection prevents a delete.
 //   - scopes_name: Names are unique only within the target of this required, immutable reference.

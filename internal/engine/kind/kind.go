@@ -45,6 +45,9 @@ type Kind struct {
 
 	keepsDeleted func(resource.Resource) (time.Duration, error)
 
+	compare      func(ctx context.Context, env Env, r resource.Resource, field, value string) (Difference, error)
+	compareNeeds string
+
 	derive DeriveFunc
 	events []event
 	parts  func(resource.Resource) ([]Part, error)
@@ -79,6 +82,10 @@ func Define[S, T any](d Definition[S, T]) Kind {
 	if d.AlsoNeeds != nil {
 		k.alsoNeeds = d.alsoNeeds
 	}
+	if d.Compare != nil {
+		k.compare = d.compare
+	}
+	k.compareNeeds = d.CompareNeeds
 	if d.KeepsDeleted != nil {
 		k.KeepsDeleted, k.keepsDeleted = true, d.keepsDeleted
 		k.Actions = append(slices.Clip(k.Actions), v1.KindAction{Name: k.Action(resource.Undelete), Role: "project-owner"})

@@ -21,12 +21,14 @@ type verb struct {
 	alsoNeeds []string
 	change    func(context.Context, Env, json.RawMessage) error
 	revokes   bool
+
+	makesRecoveryData bool
 }
 
 // addTo describes a verb whose steps the kind already has.
 func (v Verb[S, T]) addTo(k *Kind) (err error) {
 	described := v1.KindVerb{Name: v.Name, Summary: v.Summary, Async: len(k.steps[k.JobKind(v.Name)]) > 0, Operator: v.Operator}
-	erased := verb{args: reflect.TypeOf(v.Args), alsoNeeds: v.AlsoNeeds, revokes: v.Revokes}
+	erased := verb{args: reflect.TypeOf(v.Args), alsoNeeds: v.AlsoNeeds, revokes: v.Revokes, makesRecoveryData: v.MakesRecoveryData}
 	if v.Change != nil {
 		erased.change = v.change
 	}
@@ -61,6 +63,11 @@ func (k Kind) VerbOf(job hcp.JobKind) v1.KindVerb {
 		return k.Verbs[i]
 	}
 	return v1.KindVerb{}
+}
+
+// MakesRecoveryData reports whether a kind of job has Verb.MakesRecoveryData.
+func (k Kind) MakesRecoveryData(job hcp.JobKind) bool {
+	return k.verbs[k.VerbOf(job).Name].makesRecoveryData
 }
 
 // ArgsType returns the type of a verb's arguments, or nil if it has none.

@@ -129,6 +129,12 @@ func (k Collection) routes() []rest.Route {
 		}
 		routes = append(routes, r)
 	}
+	if k.TakesSecrets(resource.Create) {
+		r := route("compare", "POST", one+"/compare", "Compare values with the secrets of "+k.Indefinite(), v1.Comparison{}, k.compare)
+		r.Action, r.CLI, r.Body, r.Computes = auth.Action(k.CompareAction()), "diff", v1.CompareSecrets{}, true
+		r.Audit, r.RevealsSecrets = rest.AuditRead, true // It confirms a guess.
+		routes = append(routes, r)
+	}
 	if k.KeepsDeleted {
 		deleted := rest.TenantPath + "/deleted-" + k.Plural
 		list := route("list-deleted", "GET", deleted, "List the deleted "+k.PluralNoun()+" that can be undeleted, newest first",

@@ -68,7 +68,7 @@ func sourceKind() kind.Kind {
 		Summary:     "A function source is a ZIP archive of at most 10 MiB with the code of a function",
 		Example:     SourceSpec{ArchiveBase64: exampleArchive},
 		Usage:       map[hcp.Resource]func(SourceSpec) int64{quotaSourceKiB: nil},
-		Prepare:     prepareSource, WarnOfDelete: warnOfRollbacks,
+		Prepare:     prepareSource, WarnOfDelete: warnOfRollbacks, Compare: compareArchive,
 		Verbs: []kind.Verb[SourceSpec, SourceStatus]{{
 			Name: "append", Summary: "Add the next part of a source's archive",
 			Args:   appendArgs{ArchiveBase64: exampleArchive},

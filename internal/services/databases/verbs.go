@@ -21,7 +21,7 @@ func verbs() []kind.Verb[Spec, Status] {
 		Name: "restart", Summary: "Restart the server on one member after the other", Operator: true, In: usable,
 		Steps: []step{{Name: "plan_restart", Do: planRestart}, {Name: "restart", Do: restart, Undo: withdraw}},
 	}, {
-		Name: "backup", Summary: "Take a full backup now", Operator: true, In: usable,
+		Name: "backup", Summary: "Take a full backup now", Operator: true, In: usable, MakesRecoveryData: true,
 		Check: needsArchive, Steps: taskSteps(contract.TaskBackup),
 	}, {
 		Name: "verify", Summary: "Check the archive now, with a trial restore if that fits", Operator: true, In: usable,

@@ -70,6 +70,7 @@ func SecretKind() kind.Kind {
 		Actions: []v1.KindAction{{Name: ActionReadValue, Role: "project-operator"}},
 		Usage:   map[hcp.Resource]func(SecretSpec) int64{quotaKiB: nil},
 		Prepare: prepareSecret,
+		Compare: compareValue, CompareNeeds: ActionReadValue,
 		Verbs: []kind.Verb[SecretSpec, SecretStatus]{
 			{Name: "put", Summary: "Add a version to a secret", Args: putArgs{Value: "staple-battery-horse-correct"}, Change: put},
 			{Name: "delete-version", Summary: "Make a version unreadable until it is undeleted", Args: first,

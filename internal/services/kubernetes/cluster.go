@@ -180,7 +180,7 @@ func verbs() []kind.Verb[Spec, Status] {
 	usable := servicevms.Usable()
 	shared := slices.DeleteFunc(group().Verbs(), func(v kind.Verb[Spec, Status]) bool { return v.Name == "grow" }) // etcd has a fixed size.
 	return append([]kind.Verb[Spec, Status]{{
-		Name: "backup", Summary: "Back up etcd now", Operator: true, In: usable,
+		Name: "backup", Summary: "Back up etcd now", Operator: true, In: usable, MakesRecoveryData: true,
 		Check: needsArchive, Steps: []step{{Name: "backup", Do: backUp}},
 	}, {
 		Name: "restore", Summary: "Replace all Kubernetes objects with those of a backup", In: usable,

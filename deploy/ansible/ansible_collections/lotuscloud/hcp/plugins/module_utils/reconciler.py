@@ -274,6 +274,23 @@ class Reconciler(ABC):
         step.headers = {"If-Match": f'"{current["generation"]}"'}
         return [step] if step.body else []
 
+    def compare(self, path: str, body: Json, names: list[str]) -> bool:
+        """Has the server compare values that it never returns, and reports whether an update should send them."""
+        try:
+            fields = self.client.request("POST", path + "/compare", body)["fields"]
+        except HcpError as error:
+            if error.code != "FORBIDDEN" and error.reason != "no_route":
+                raise
+            reason = "the server is too old for that" if error.reason == "no_route" else error.message
+            fields = [{"name": name, "result": "unknown", "reason": reason} for name in names]
+        for compared in fields:
+            if compared["result"] == "fixed":
+                self.module.warn(f"{compared['name']} differs, and is not applied: {compared['reason']}")
+            elif compared["result"] == "unknown":
+                self.module.warn(f"{compared['name']} was not compared, so a change of it is not applied: "
+                                 f"{compared['reason']}")
+        return any(compared["result"] == "updatable" for compared in fields)
+
     def metadata(self, current: Json | None) -> Json:
         """Returns the wanted description and labels. None leaves a value alone."""
         labels = self.options["labels"]

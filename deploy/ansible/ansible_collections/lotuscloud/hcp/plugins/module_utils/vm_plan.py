@@ -91,6 +91,8 @@ class VM(Reconciler):
         if current["lifecycle"] == "error" and not current.get("activity"):
             return self.recreate(current)
         self.check_immutable(current)
+        if at_creation := {name: self.options[name] for name in ("ssh_keys", "user_data") if self.options[name]}:
+            self.compare(self.path(current), at_creation, list(at_creation))
         policy = self.options["reconcile_power"]
         wanted = {**self.settings(current), "reconcile": policy and {"power": policy}}
         work = self.resize(current) + self.change_nics(current) + self.change_security_groups(current)

@@ -63,11 +63,13 @@ options:
     type: dict
   update_secrets:
     description:
-      - HCP does not return secrets, so the module cannot compare them. With C(on_create), only a new resource gets
-        I(secrets). With C(always), every run sets them and reports a change.
+      - With C(on_change), HCP compares I(secrets) with the stored values, and the module sets them if they differ. It
+        warns of one that it cannot compare or change.
+      - With C(on_create), only a new resource gets them, which suits a value that each run generates anew. With
+        C(always), every run sets them and reports a change.
     type: str
-    choices: [on_create, always]
-    default: on_create
+    choices: [on_change, on_create, always]
+    default: on_change
 """
 
 EXAMPLES = """
@@ -128,7 +130,7 @@ ARGUMENT_SPEC = {
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
     "fields": {"type": "dict"},
     "secrets": {"type": "dict", "no_log": True},
-    "update_secrets": {"type": "str", "choices": ["on_create", "always"], "default": "on_create"},
+    "update_secrets": {"type": "str", "choices": ["on_change", "on_create", "always"], "default": "on_change"},
 }
 
 
@@ -290,12 +292,17 @@ class Resource(Reconciler):
                            f"see hcpctl {self.kind['name']} explain {current['id']}")
         fields = self.by_identity(current)
         steps = self.patch(path, current, {**self.metadata(current), **fields}, self.references)
-        if self.secrets and self.options["update_secrets"] == "always":
+        if self.secrets and self.are_secrets_due(path):
             steps = steps or [Step("update", "PATCH", path, headers={"If-Match": "*"})]
             steps[0].body = {**(steps[0].body or {}), **self.secrets}
         if failed and not steps:
             return [Step("update", "PATCH", path, {"name": current["name"]}, headers={"If-Match": "*"})]
         return steps
+
+    def are_secrets_due(self, path: str) -> bool:
+        if self.options["update_secrets"] == "on_change":
+            return self.compare(path, {"secrets": self.secrets}, list(self.secrets))
+        return bool(self.options["update_secrets"] == "always")
 
     def candidates(self, name: str) -> Candidates:
         return Candidates(self.client, self.project, self.writable[name]["names"])

@@ -64,11 +64,13 @@ options:
     description: Placement constraints, as labels that the zone lists. Used only to create the VM.
     type: dict
   ssh_keys:
-    description: OpenSSH public keys, or the names of stored SSH keys. Used only to create the VM.
+    description: OpenSSH public keys, or the names of stored SSH keys. Only a new VM gets them, so a difference gives a
+      warning.
     type: list
     elements: str
   user_data:
-    description: The cloud-init user data. Used only to create the VM, and never logged.
+    description: The cloud-init user data, which is never logged. Only a new VM gets it, so a difference gives a
+      warning.
     type: str
   secure_boot:
     description: Whether to enforce Secure Boot. Requires a UEFI image, and cannot be changed.
