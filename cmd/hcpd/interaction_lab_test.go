@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -45,6 +46,7 @@ type lab struct {
 	emitted   locked     // the log, and the requests to hookURL
 
 	heldDeletes sync.Map // by resource ID
+	hold        atomic.Pointer[jobHold]
 	projects    int
 	findings    []string
 }
@@ -55,7 +57,7 @@ type simulatedProvider interface {
 
 func newLab(t *testing.T, kinds func(*webServer) kind.Registry) *lab {
 	l := &lab{t: t, data: filepath.Join(t.TempDir(), "data"), web: &webServer{}, drivers: map[string]backend.Driver{}}
-	l.kinds = withHeldDeletes(kinds(l.web), func(id string) bool {
+	l.kinds = withHeldDeletes(withHolds(kinds(l.web), l.hold.Load), func(id string) bool {
 		_, isHeld := l.heldDeletes.Load(id)
 		return isHeld
 	})

@@ -84,6 +84,8 @@ func scenariosOf(k kind.Kind) (all []scenario) {
 	}
 	add("freeze", variant{Kind: k}, checkFreeze)
 	add("delete", variant{Kind: k}, checkDeletes)
+	add("busy", variant{Kind: k}, checkDeleteWhileBusy)
+	add("compare", variant{Kind: k}, checkComparison)
 	add("secrets", variant{Kind: k}, checkSecrets)
 	all = append(all, scenario{"restore", func(l *lab) { checkRestore(l, k) }})
 	add("parallel", variant{Kind: k}, checkParallelCreates) // It comes last, because it may leave jobs running.

@@ -25,8 +25,14 @@ const trialPlaybook = `
         kind: datastore
         name: orders
         fields: {access: {cidrs: [10.1.0.0/16]}}
-        secrets: {password: second-hidden}
+        secrets: {password: interim-hidden}
         update_secrets: always
+    - lotuscloud.hcp.resource: {kind: datastore, name: orders, secrets: {password: second-hidden}}
+      register: rotated
+      failed_when: rotated is not changed
+    - lotuscloud.hcp.resource: {kind: datastore, name: orders, secrets: {password: unused-hidden}, update_secrets: on_create}
+    - lotuscloud.hcp.vm: {name: seeded, image: tiny, flavor: tiny, user_data: one-hidden}
+    - lotuscloud.hcp.vm: {name: seeded, user_data: two-hidden}
     - lotuscloud.hcp.resource: {kind: datastore, name: orders, fields: {access: {cidr: []}}}
       register: unknown
       failed_when: "'fields.access has no field cidr' not in unknown.msg"
@@ -48,7 +54,9 @@ const trialPlaybook = `
 func TestAnsibleManagesTheTrialDatastore(t *testing.T) {
 	t.Parallel()
 	n, _ := startTrial(t)
-	n.omits(n.play(trialPlaybook), "-hidden")
+	out := n.play(trialPlaybook)
+	n.omits(out, "-hidden")
+	n.match("the playbook", out, []string{"user_data differs, and is not applied"})
 	n.ok("datastore connection orders", "admin:second-hidden@")
 	n.ok("datastore get orders --jq .access.cidrs[]", "^10.1.0.0/16\n$")
 }

@@ -26,7 +26,10 @@ func TestAManifestHasNestedFieldsAndSecrets(t *testing.T) {
 	n.omits(n.run(true, ordersManifest, "apply -f - --dry-run -o json", "sensitive value"), secret)
 	n.omits(n.run(true, ordersManifest, "apply -f -"), secret)
 	n.ok("datastore connection orders", secret)
-	n.omits(n.run(true, ordersManifest, "diff -f - --detailed-exitcode", "used only at creation"), secret)
+	n.omits(n.run(true, ordersManifest, "diff -f - --detailed-exitcode", "^No changes"), secret)
+	rotated := strings.Replace(ordersManifest, secret, secret+"-2", 1)
+	n.omits(n.run(true, rotated, "apply -f -", `password: \(sensitive value\)`), secret)
+	n.ok("datastore connection orders", secret+"-2")
 
 	changed := strings.Replace(ordersManifest, "10.0.0.0/8", "10.1.0.0/16", 1)
 	n.omits(n.run(true, changed, "apply -f -", `{"cidrs":\["10.0.0.0/8"\]}.*{"cidrs":\["10.1.0.0/16"\]}`), secret)
