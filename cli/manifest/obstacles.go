@@ -128,7 +128,7 @@ func (d deleteCheck) staysByItself(ctx context.Context, user dependent) bool {
 		isLeaving := vm.Lifecycle == hcp.LifecycleDeleting || hcp.JobKind(vm.Activity) == hcp.JobDelete
 		return err == nil && vm.Parent == "" && !isLeaving
 	}
-	if user.Kind == "volume" { // The registry lacks it, because it has its own routes.
+	if hcp.IsID(hcp.KindVolume, user.ID) { // The registry lacks it, because it has its own routes.
 		return d.keepsVolume(ctx, user)
 	}
 	i := d.registry.index(user.Kind)
