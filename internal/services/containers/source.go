@@ -133,11 +133,16 @@ func appendPart(ctx context.Context, s *Source, env kind.Env) error {
 }
 
 // checkRepeats accepts a part that the source already has, so that a client can repeat a request whose response it has lost.
+// It must be a whole one. Otherwise somebody who may only append could find out the archive byte by byte.
 func checkRepeats(ctx context.Context, s *Source, env kind.Env, offset int, part []byte) error {
-	switch has, err := readArchive(ctx, s, env); {
-	case err != nil, offset >= 0 && offset < len(has) && bytes.HasPrefix(has[offset:], part):
-		return err
-	case s.Status.SHA256 != "":
+	for i, start := 0, 0; i < s.Status.Private.Parts && start <= offset; i++ {
+		stored, err := kind.Unseal(ctx, env.Store, env.Sealer, s.Meta, partName(i))
+		if err != nil || start == offset && bytes.Equal(stored, part) {
+			return err
+		}
+		start += len(stored)
+	}
+	if s.Status.SHA256 != "" {
 		return errComplete
 	}
 	return hcp.Errorf(hcp.CodeConflict, "wrong_offset", "the next part starts at %d", s.Status.SizeBytes).WithHint("continue from there")
