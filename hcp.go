@@ -716,6 +716,7 @@ const (
 	QuotaProject                = hcp.QuotaProject
 	QuotaUser                   = hcp.QuotaUser
 	ReasonAddressesExhausted    = hcp.ReasonAddressesExhausted
+	ReasonCopyFailed            = hcp.ReasonCopyFailed
 	ReasonFenced                = hcp.ReasonFenced
 	ReasonFirewallOff           = hcp.ReasonFirewallOff
 	ReasonGPUTaken              = hcp.ReasonGPUTaken
@@ -1033,6 +1034,8 @@ func LimitOfCluster(capacity, foreign Sizes, m ZoneCluster) Sizes {
 func LooksLikeLRN(s string) bool { return hcp.LooksLikeLRN(s) }
 
 func MigrationRefusal(rejected []RejectedHost) *Error { return hcp.MigrationRefusal(rejected) }
+
+func MissingCopy(copying Job) *Error { return hcp.MissingCopy(copying) }
 
 func MustStopForBackup() *Error { return hcp.MustStopForBackup() }
 

@@ -29,5 +29,5 @@ type VMService struct {
 	Name    string        `json:"name"`
 	Project hcp.ProjectID `json:"project" doc:"The tenant's project"`
 	Member  string        `json:"member" doc:"The VM's name within the resource"`
-	Role    string        `json:"role,omitempty" doc:"The member's last observed role, such as primary or standby. Worker nodes have none"`
+	Role    string        `json:"role,omitempty" doc:"The member's last observed role, such as primary or standby. The VMs of Kubernetes have none"`
 }

@@ -21,8 +21,8 @@ import (
 // standsAlone reports whether a kind needs no provider, hypervisor or service VM. A new kind must show a broken
 // dependency in its health, unless it is added here.
 func standsAlone(k kind.Kind) bool {
-	_, isOfProduct := services.All().Named(k.Name)
-	return k.OpsScope || !isOfProduct || slices.Contains([]string{
+	ofProduct, _ := services.All().Named(k.Name)
+	return k.OpsScope || ofProduct.SpecType != k.SpecType || slices.Contains([]string{
 		"ssh-key", "key", "secret", "function-source", "queue", "topic", "topic-subscription",
 		"subscription", "backup-schedule", "alarm", "budget", // They learn of a fault when they next run.
 	}, k.Name)
@@ -93,12 +93,12 @@ func (l *lab) setHypervisorDown(isDown bool) {
 	l.send("POST", "/v1/ops/clusters/local-sim/probe", nil)
 }
 
-// membersOfServices returns the VMs of a project's managed resources that have a role, as the operator sees them.
+// membersOfServices returns the VMs of a project's managed resources as the operator sees them, without worker nodes.
 func (p *project) membersOfServices() []v1.OpsVM {
 	var page v1.Page[v1.OpsVM]
 	p.must(json.Unmarshal([]byte(p.ok("GET", "/v1/ops/vms?page_size=1000", nil).text), &page))
 	return slices.DeleteFunc(page.Items, func(vm v1.OpsVM) bool {
-		return vm.Service == nil || vm.Service.Project != p.id || vm.Service.Role == ""
+		return vm.Service == nil || vm.Service.Project != p.id || vm.Service.Kind == "node-pool"
 	})
 }
 

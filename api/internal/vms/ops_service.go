@@ -41,8 +41,10 @@ func (o owners) serviceOf(c *rest.Call, vm hcp.VM) (*v1.VMService, error) {
 
 // memberIn finds a slot in the members of a status. A member that has moved has a slot such as m1-vm2.
 func memberIn(r resource.Resource, slot string) (name, role string) {
-	var status struct{ Members []struct{ Name, Role string } }
-	_ = json.Unmarshal(r.Status, &status) // Not every kind has members.
+	var status struct {
+		Members []struct{ Name, Role string } `json:"member_status"`
+	}
+	_ = json.Unmarshal(r.Status, &status) // Not every kind has members, and not all members have a role.
 	for _, m := range status.Members {
 		if slot == m.Name || strings.HasPrefix(slot, m.Name+"-") {
 			return m.Name, m.Role

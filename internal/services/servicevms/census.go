@@ -3,10 +3,11 @@ package servicevms
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/platform/metric"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -16,21 +17,17 @@ type Census struct {
 	Members, Silent int
 	// SilentGroups is the number of groups with a silent member.
 	SilentGroups int
-	// Kinds has the prefixes of the groups' IDs.
-	Kinds map[hcp.IDKind]bool
 }
 
 // TakeCensus reads every member's last report.
 func TakeCensus(ctx context.Context, store persistence.Store, now time.Time) (Census, error) {
 	records, err := store.ListRecords(ctx, recordMember, "")
-	census, groups := Census{Members: len(records), Kinds: map[hcp.IDKind]bool{}}, map[string]bool{}
+	census, groups := Census{Members: len(records)}, map[string]bool{}
 	for _, r := range records {
 		var c contact
 		if err := json.Unmarshal(r.Body, &c); err != nil {
 			return Census{}, err
 		}
-		prefix, _, _ := strings.Cut(r.Parent, "_")
-		census.Kinds[hcp.IDKind(prefix)] = true
 		if now.Sub(c.At).Abs() > silentAfter {
 			census.Silent++
 			groups[r.Parent] = true
@@ -38,6 +35,17 @@ func TakeCensus(ctx context.Context, store persistence.Store, now time.Time) (Ce
 	}
 	census.SilentGroups = len(groups)
 	return census, err
+}
+
+// KindsInUse returns those of the kinds that have a group.
+func KindsInUse(ctx context.Context, store persistence.Store, kinds kind.Registry) (kind.Registry, error) {
+	groups, err := store.ListRecords(ctx, recordGroup, "")
+	prefixes := map[string]bool{}
+	for _, g := range groups {
+		prefix, _, _ := strings.Cut(g.ID, "_")
+		prefixes[prefix] = true
+	}
+	return slices.DeleteFunc(slices.Clone(kinds), func(k kind.Kind) bool { return !prefixes[string(k.IDKind())] }), err
 }
 
 // IsBraked reports whether so many members are silent that the cause is probably one that new VMs would not cure. One

@@ -48,6 +48,6 @@ func trouble(s *rest.Server, ctx context.Context) (found []v1.Attention, _ error
 	if err != nil {
 		return nil, err
 	}
-	managed, err := managedTrouble(s, ctx, census)
+	managed, err := managedTrouble(s, ctx)
 	return append(found, managed...), err
 }

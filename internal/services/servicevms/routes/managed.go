@@ -19,13 +19,14 @@ import (
 const firstBackupWithin = time.Hour
 
 // managedTrouble reports the managed resources that do not serve or are not backed up. Their members may all look healthy.
-func managedTrouble(s *rest.Server, ctx context.Context, census servicevms.Census) (found []v1.Attention, _ error) {
+func managedTrouble(s *rest.Server, ctx context.Context) (found []v1.Attention, _ error) {
 	down := v1.Attention{Reason: "managed_resources_failing", Message: "not serving, or taking no writes"}
 	unsaved := v1.Attention{Reason: "managed_backups_failing", Message: "not being backed up"}
-	for _, k := range s.Kinds {
-		if !census.Kinds[k.IDKind()] {
-			continue
-		}
+	kinds, err := servicevms.KindsInUse(ctx, s.Store, s.Kinds)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range kinds {
 		err := kind.Each(ctx, s.Store, persistence.ResourceFilter{AllProjects: true, Kind: k.Name}, func(r resource.Resource) error {
 			if r.AcceptsReferences() {
 				count(&down, r, stopsService)
