@@ -21,17 +21,17 @@ func TestTheHealthOfAResource(t *testing.T) {
 		health Health
 		reason string
 	}{
-		"nothing is wrong":             {active(), HealthOK, ""},
-		"a mere notice":                {active("restart_pending"), HealthOK, ""},
-		"a condition of a later guest": {active("something_new"), HealthDegraded, "something_new"},
-		"DZ3: no writes":               {active("backup_failed", "read_only"), HealthFailing, "read_only"},
-		"DZ3: no backups":              {active("backup_failed"), HealthDegraded, "backup_failed"},
-		"outdated conditions":          {active("storage_low", ConditionUnobserved), HealthUnknown, ConditionUnobserved},
-		"a known failure":              {active(ConditionUnobserved, "no_primary"), HealthFailing, "no_primary"},
-		"being created":                {ResourceView{State: ResourceCreating, Conditions: conditionsOf("no_primary")}, HealthUnknown, "creating"},
-		"a failed create":              {ResourceView{State: ResourceError}, HealthFailing, "job_failed"},
-		"a failed update":              {ResourceView{State: ResourceError, ObservedGeneration: 1}, HealthDegraded, "job_failed"},
-		"withheld":                     {ResourceView{State: ResourceActive, Withheld: []string{"x"}}, HealthDegraded, "permissions_withheld"},
+		"nothing is wrong":    {active(), HealthOK, ""},
+		"a mere notice":       {active("restart_pending"), HealthOK, ""},
+		"a new condition":     {active("something_new"), HealthDegraded, "something_new"},
+		"DZ3: no writes":      {active("backup_failed", "read_only"), HealthFailing, "read_only"},
+		"DZ3: no backups":     {active("backup_failed"), HealthDegraded, "backup_failed"},
+		"outdated conditions": {active("storage_low", ConditionUnobserved), HealthUnknown, ConditionUnobserved},
+		"a known failure":     {active(ConditionUnobserved, "no_primary"), HealthFailing, "no_primary"},
+		"being created":       {ResourceView{State: ResourceCreating, Conditions: conditionsOf("no_primary")}, HealthUnknown, "creating"},
+		"a failed create":     {ResourceView{State: ResourceError}, HealthFailing, "job_failed"},
+		"a failed update":     {ResourceView{State: ResourceError, ObservedGeneration: 1}, HealthDegraded, "job_failed"},
+		"withheld":            {ResourceView{State: ResourceActive, Withheld: []string{"x"}}, HealthDegraded, "permissions_withheld"},
 	} {
 		if got := c.view.Assess(); got.Health != c.health || got.Reason != c.reason || (got.Message == "") != (c.reason == "") {
 			t.Errorf("%s: got %+v, want %s (%s)", name, got, c.health, c.reason)

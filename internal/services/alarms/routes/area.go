@@ -55,7 +55,8 @@ func findCondition(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) 
 	if since.IsZero() && err == nil {
 		return rest.Each(diagnose)(s, ctx)
 	}
-	return rest.ByID(map[string]hcp.Condition{"": {Type: kind.ConditionUnobserved, Reason: reasonStalled, Message: stalled, Since: since}}), err
+	ofAll := hcp.Condition{Type: kind.ConditionUnobserved, Reason: reasonStalled, Message: stalled, Since: since}
+	return rest.ByID(map[string]hcp.Condition{"": ofAll}), err
 }
 
 func diagnose(_ context.Context, a alarms.Alarm, _ kind.Sight) ([]hcp.Condition, error) {

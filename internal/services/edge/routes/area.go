@@ -26,7 +26,8 @@ func diagnoseTarget(_ context.Context, t edge.Target, _ kind.Sight) ([]hcp.Condi
 	if !isUnchecked(t) {
 		return nil, nil
 	}
-	return []hcp.Condition{{Type: hcp.ConditionNotEvaluated, Reason: "no_result", Message: "its health check has no result", Since: t.UpdatedAt}}, nil
+	const message = "its health check has no result"
+	return []hcp.Condition{{Type: hcp.ConditionNotEvaluated, Reason: "no_result", Message: message, Since: t.UpdatedAt}}, nil
 }
 
 // findForRoutes reads the targets of each project once.
