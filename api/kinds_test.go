@@ -84,8 +84,10 @@ func TestAKindsResourceHasAnETag(t *testing.T) {
 		tag := get("").header.Get("ETag")
 		w.expect(get(tag), 304)
 		w.expect(patch(""), 428)
-		if updated := patch(tag); updated.status == 200 {
+		if updated := patch(tag); updated.status == 200 && strings.Contains(string(get("").body), `"health":"ok"`) {
 			w.expect(get(updated.header.Get("ETag")), 304)
+		} else if updated.status == 200 { // A 304 would hide its health.
+			w.expect(get(updated.header.Get("ETag")), 200, `"health_reason"`)
 		}
 		w.expect(get(tag), 200, `"description":"x"`)
 		w.expect(patch(tag), 412, "the "+k.Noun+" has changed")

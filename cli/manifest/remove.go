@@ -146,10 +146,12 @@ func (o *onVM) tryFirst(send vmCall) {
 }
 
 // Prune plans the delete of the VMs that have all these labels and stand in no document.
-// A VM also stays if a document refers to it, as that of a Volume does, or if another resource owns it.
-func Prune(ctx context.Context, c Clients, project string, labels map[string]string, docs []Document) ([]Change, error) {
+// A VM also stays if a document refers to it, as that of a Volume does, or if another resource owns it. So does one that
+// was restored from a backup, whose labels may only be those of its source. notes names each of those.
+func Prune(ctx context.Context, c Clients, project string, labels map[string]string, docs []Document,
+) (changes []Change, notes []string, _ error) {
 	if len(labels) == 0 {
-		return nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_selector", "prune requires at least one label")
+		return nil, nil, hcp.Errorf(hcp.CodeInvalidRequest, "no_selector", "prune requires at least one label")
 	}
 	declaredIn := map[string][]string{} // projects, by the name or id of the VM
 	for _, d := range docs {
@@ -157,20 +159,24 @@ func Prune(ctx context.Context, c Clients, project string, labels map[string]str
 			declaredIn[idIn(ref)] = append(declaredIn[idIn(ref)], d.Meta.Project)
 		}
 	}
-	var changes []Change
 	for v, err := range c.Project(project).AllVMs(ctx, client.ListVMs{Labels: labels}) {
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		projects := slices.Concat(declaredIn[v.Name], declaredIn[string(v.ID)])
 		if !holdsName(v) || v.Parent != "" || slices.ContainsFunc(projects, func(ref string) bool { return ref == project || mayHold(ctx, c.Project(ref), v) }) {
+			continue
+		}
+		if v.RestoredFrom != "" {
+			notes = append(notes, "VM "+v.Name+" in "+project+" matches the selector and is in no manifest, but is kept, because it was "+
+				"restored from a backup; to delete it, run hcpctl vm delete "+string(v.ID))
 			continue
 		}
 		one := changeOf(Document{Kind: "VM", Meta: Metadata{Name: v.Name, Project: project}, Spec: &VM{}})
 		one.At = ""
 		changes = append(changes, one.removeVM(v))
 	}
-	return changes, nil
+	return changes, notes, nil
 }
 
 // vms returns the VMs that the document declares or refers to.

@@ -161,7 +161,10 @@ func (k Known) assess(v *VMView) Assessment {
 	switch {
 	case !k.Reachable():
 		return a.Or(unreachable)
-	case v.Power == PowerUnknown && v.Activity == "":
+	case v.Activity != "":
+	case v.Power == PowerPaused, v.Power == PowerSuspended: // HCP asks for neither. A hypervisor also pauses a VM that it cannot run.
+		return a.Or(Assessment{HealthFailing, string(v.Power), "the hypervisor reports it as " + string(v.Power)})
+	case v.Power == PowerUnknown:
 		return a.Or(Assessment{HealthUnknown, "power_unknown", "HCP does not know whether it is running"})
 	}
 	return a

@@ -51,13 +51,14 @@ func TestTheHealthOfAVM(t *testing.T) {
 		health Health
 		reason string
 	}{
-		"running":            {func(*Known) {}, HealthOK, ""},
-		"stopped on purpose": {func(k *Known) { k.VM.Power, k.VM.Desired.Power = PowerStopped, PowerStopped }, HealthOK, ""},
-		"stopped outside":    {func(k *Known) { k.VM.Power = PowerStopped }, HealthDegraded, "drift"},
-		"crashed":            {func(k *Known) { k.VM.Conditions = conditionsOf(ConditionCrashed) }, HealthFailing, ConditionCrashed},
-		"unreachable":        {func(k *Known) { k.Reachability = &Reachability{} }, HealthUnknown, "unreachable"},
-		"lost a volume":      {func(k *Known) { k.VM.Volumes = []Volume{{State: VolumeMissing}} }, HealthDegraded, "volume_missing"},
-		"in error":           {func(k *Known) { k.VM.Lifecycle = LifecycleError }, HealthFailing, "job_failed"},
+		"running":                 {func(*Known) {}, HealthOK, ""},
+		"stopped on purpose":      {func(k *Known) { k.VM.Power, k.VM.Desired.Power = PowerStopped, PowerStopped }, HealthOK, ""},
+		"stopped outside":         {func(k *Known) { k.VM.Power = PowerStopped }, HealthDegraded, "drift"},
+		"crashed":                 {func(k *Known) { k.VM.Conditions = conditionsOf(ConditionCrashed) }, HealthFailing, ConditionCrashed},
+		"halted by a KVM failure": {func(k *Known) { k.VM.Power = PowerPaused }, HealthFailing, "paused"},
+		"unreachable":             {func(k *Known) { k.Reachability = &Reachability{} }, HealthUnknown, "unreachable"},
+		"lost a volume":           {func(k *Known) { k.VM.Volumes = []Volume{{State: VolumeMissing}} }, HealthDegraded, "volume_missing"},
+		"in error":                {func(k *Known) { k.VM.Lifecycle = LifecycleError }, HealthFailing, "job_failed"},
 	} {
 		if got := vm(c.change).Assessment(); got.Health != c.health || got.Reason != c.reason {
 			t.Errorf("%s: got %+v, want %s (%s)", name, got, c.health, c.reason)

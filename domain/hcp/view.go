@@ -32,6 +32,7 @@ type VMView struct {
 	Hostname           string            `json:"hostname"`
 	Image              ImagePinView      `json:"image"`
 	Rebuilds           int               `json:"rebuilds,omitempty" doc:"How often the VM was rebuilt. Each rebuild gives the guest new SSH host keys"`
+	RestoredFrom       string            `json:"restored_from,omitempty" doc:"ID of the backup from which the VM was created"`
 	ISO                *ISOView          `json:"iso,omitempty" doc:"The ISO image in the VM's drive"`
 	Flavor             FlavorView        `json:"flavor"`
 	Snapshots          []SnapshotView    `json:"snapshots" nullable:"false"`
@@ -264,7 +265,7 @@ func (k Known) View() VMView {
 	if v.Group != nil {
 		view.PlacementGroup = v.Group.Name
 	}
-	view.Rebuilds = v.Rebuilds
+	view.Rebuilds, view.RestoredFrom = v.Rebuilds, v.RestoredFrom
 	view.Networks, view.NICs = v.Networks, v.NICViews()
 	view.FixedAddresses = byNetwork(view.NICs, func(n NICView) string { return n.Address })
 	view.MACAddresses = byNetwork(view.NICs, func(n NICView) string { return n.MAC })

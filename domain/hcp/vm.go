@@ -154,6 +154,8 @@ type VM struct {
 	Cloning    bool        `json:"cloning,omitempty"`
 	FromBackup string      `json:"from_backup,omitempty"`
 	Rebuilding *Rebuilding `json:"rebuilding,omitempty"`
+	// RestoredFrom is the ID of the backup from which the VM was created.
+	RestoredFrom string `json:"restored_from,omitempty"`
 	// PartlyRestored are the disks that ConditionRestoreIncomplete is about. The boot disk has the empty ID.
 	PartlyRestored []VolumeID `json:"partly_restored,omitempty"`
 

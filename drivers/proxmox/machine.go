@@ -182,7 +182,7 @@ func (s state) power() hcp.Power {
 		return hcp.PowerStopped
 	case s.Status != "running":
 		return hcp.PowerUnknown
-	case s.QMP == "paused", s.QMP == "prelaunch", s.QMP == qmpIOError:
+	case s.QMP == "paused", s.QMP == "prelaunch", s.QMP == qmpIOError, s.QMP == "internal-error", s.QMP == "guest-panicked":
 		return hcp.PowerPaused
 	case s.QMP == "suspended":
 		return hcp.PowerSuspended

@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
@@ -19,17 +20,21 @@ func Area() rest.Area {
 		"List the resources of all projects whose health is not ok, the worst first", nil, v1.Page[v1.UnhealthyResource]{}, listUnhealthy)
 	list.Query = rest.PageParams(rest.Param{
 		Name: "filter", Type: "string",
-		Doc: "Filter expression over health, health_reason, kind, name, project and project_name, such as kind = database AND health = failing",
+		Doc: "Filter expression over health, health_reason, kind, name and project, such as kind = database AND health = failing",
 	})
 	return rest.Area{Routes: []rest.Route{list}}
 }
 
 func listUnhealthy(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	fields := rest.HealthFields("")
-	for _, name := range []string{"kind", "name", "project", "project_name"} {
-		fields = append(fields, filter.Field{Name: name, Kind: filter.Text})
+	kinds := []string{kind.VM}
+	for _, k := range s.Kinds {
+		kinds = append(kinds, k.Name)
 	}
-	where, _, searchErr := c.Search(nil, fields...)
+	where, _, searchErr := c.Search(append(rest.HealthFields(""),
+		filter.Field{Name: "kind", Kind: filter.Word, Words: kinds},
+		filter.Field{Name: "name", Kind: filter.Text},
+		filter.Field{Name: "project", Kind: filter.Name},
+	))
 	page, pageErr := c.Page(c.Filter())
 	projects, err := s.Store.ListRecords(c.Ctx, persistence.RecordProject, "")
 	if err := cmp.Or(searchErr, pageErr, err); err != nil {
@@ -67,8 +72,7 @@ func sortKey(r v1.UnhealthyResource) string {
 
 func matches(where filter.Expr, r v1.UnhealthyResource) bool {
 	values := map[string]string{
-		"health": string(r.Health), "health_reason": r.Reason, "kind": r.Kind, "name": r.Name,
-		"project": string(r.Project), "project_name": r.ProjectName,
+		"health": string(r.Health), "health_reason": r.Reason, "kind": r.Kind, "name": r.Name, "project": string(r.Project),
 	}
 	return filter.Matches(where, func(t filter.Test) bool { return t.PassesText(values[t.Field]) })
 }

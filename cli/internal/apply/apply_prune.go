@@ -56,11 +56,14 @@ func (p *plan) prune(ctx context.Context, labels map[string]string) error {
 			continue
 		}
 		done[d.Meta.Project] = true
-		deletes, err := manifest.Prune(ctx, p.clients, d.Meta.Project, labels, p.docs)
+		deletes, kept, err := manifest.Prune(ctx, p.clients, d.Meta.Project, labels, p.docs)
 		if err != nil {
 			return p.a.About("vm", "", "list").Failed(err)
 		}
 		p.changes = appendUnplanned(p.changes, deletes)
+		for _, note := range kept {
+			p.a.Warn(note)
+		}
 	}
 	deletes, err := p.world.PruneResources(ctx, labels, p.docs)
 	if err != nil {

@@ -43,7 +43,12 @@ var opsVMListing = func() command.Listing[v1.OpsVM] {
 	l := command.MapListing(command.VMListing, func(v v1.OpsVM) hcp.VMView { return v.VMView })
 	at := slices.IndexFunc(l.Columns, func(c command.Column[v1.OpsVM]) bool { return c.IsWide })
 	l.Columns = slices.Insert(l.Columns, at,
-		command.Column[v1.OpsVM]{Head: "PROJECT", Cell: func(a *command.App, v v1.OpsVM) string { return a.NameOf(string(v.Project)) }},
+		command.Column[v1.OpsVM]{Head: "PROJECT", Cell: func(a *command.App, v v1.OpsVM) string {
+			if v.Service != nil && a.IsForPeople() { // Its own project is hidden, and has no name.
+				return a.NameOf(string(v.Service.Project))
+			}
+			return a.NameOf(string(v.Project))
+		}},
 		command.Column[v1.OpsVM]{Head: "PROVIDER NAME", IsWide: true, Keep: true, Cell: func(_ *command.App, v v1.OpsVM) string {
 			return v.ProviderName
 		}},

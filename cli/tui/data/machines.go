@@ -166,6 +166,9 @@ func EventText(e v1.Event) string {
 	if d.OldState != d.NewState {
 		parts = append(parts, fmt.Sprintf("%s -> %s", or(string(d.OldState), "nothing"), or(string(d.NewState), "nothing")))
 	}
+	if d.NewHealth != "" {
+		parts = append(parts, strings.TrimSuffix(string(d.OldHealth)+" -> "+string(d.NewHealth)+": "+d.Message, ": "))
+	}
 	if d.JobKind != "" {
 		parts = append(parts, strings.TrimSpace(d.JobKind.Word()+" "+string(d.JobState)))
 	}

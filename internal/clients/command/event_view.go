@@ -50,6 +50,9 @@ func EventText(e v1.Event) string {
 	if d.OldState != d.NewState {
 		parts = append(parts, display.OrDash(string(d.OldState))+" -> "+display.OrDash(string(d.NewState)))
 	}
+	if d.NewHealth != "" {
+		parts = append(parts, strings.TrimSuffix(string(d.OldHealth)+" -> "+string(d.NewHealth)+": "+d.Message, ": "))
+	}
 	if d.JobKind != "" {
 		parts = append(parts, strings.TrimSpace(string(d.JobKind)+" "+string(d.JobState)))
 	}

@@ -78,7 +78,7 @@ func (s *Service) resolveRestore(ctx context.Context, a *Attempt, backup string,
 	for i, v := range p.vm.Volumes {
 		b.Disks[i+1].Volume = v.ID
 	}
-	p.restore.Backup, p.vm.FromBackup = b, b.ID
+	p.restore.Backup, p.vm.FromBackup, p.vm.RestoredFrom = b, b.ID, b.ID
 	return p, nil
 }
 

@@ -38,6 +38,9 @@ func (k Collection) get(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	}
 	view := examined.View()
 	tag := resourceETag(r.Generation, view)
+	if examined.Shared.Assessment().Health == hcp.HealthOK && len(examined.Conditions) == len(r.Conditions) {
+		tag = resourceETag(r.Generation, examined.Resource.View()) // It then equals that of an update, which has no health.
+	}
 	if !c.Route.Mutates() && rest.Matches(c.HTTP.Get("If-None-Match"), tag) {
 		return rest.Answer{Status: http.StatusNotModified, ETag: tag}, nil
 	}
@@ -128,16 +131,26 @@ func (k Collection) explain(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	explainHealth(&x, examined.Conditions[len(r.Conditions):])
+	explainHealth(&x, k.Noun, examined.Conditions)
 	return s.Explained(c, x, resource.Shard(r.ID), r.Project)
 }
 
-// explainHealth adds the conditions that are not stored, unless the kind's own explanation has them.
-func explainHealth(x *hcp.Explanation, found []hcp.Condition) {
-	for _, c := range found {
-		if !slices.ContainsFunc(x.Conditions, func(listed hcp.Condition) bool { return listed.Type == c.Type }) {
+// explainHealth adds the conditions that the kind's own explanation lacks, and who can end them.
+func explainHealth(x *hcp.Explanation, noun string, all []hcp.Condition) {
+	for _, c := range all {
+		if !slices.ContainsFunc(x.Conditions, func(listed hcp.Condition) bool { return listed.Type == c.Type || listed.Message == c.Message }) {
 			x.Conditions = append(x.Conditions, c)
 		}
+	}
+	isLost := func(c hcp.Condition) bool { return c.Type == "missing" || c.Type == "unusable" }
+	if x.State == hcp.State(hcp.ResourceActive) && len(all) > 0 && !slices.ContainsFunc(all, isLost) {
+		x.MayDo = slices.DeleteFunc(x.MayDo, func(step string) bool { return step == "delete the "+noun }) // It would read as the remedy.
+	}
+	isOperators := func(c hcp.Condition) bool {
+		return c.Type == hcp.ConditionUnobserved || c.Type == "no_primary" || c.Type == "not_serving" && c.Reason == "members_down"
+	}
+	if slices.ContainsFunc(all, isOperators) {
+		x.MayDo = append(x.MayDo, "ask the operator, who finds it with hcpctl system unhealthy")
 	}
 }
 

@@ -18,9 +18,11 @@ import (
 // Diagnoser returns a function that finds the conditions of a backup. That reads each repository's record once.
 func Diagnoser(ctx context.Context, store persistence.Store, now time.Time) (func(resource.Resource) ([]hcp.Condition, error), error) {
 	targets, err := backuptarget.List(ctx, store)
-	isFailing, known := map[string]bool{}, repositories{}
+	failingSince, known := map[string]time.Time{}, repositories{}
 	for _, t := range targets {
-		isFailing[t.ID] = t.Health.State == backend.Failing
+		if t.Health.State == backend.Failing {
+			failingSince[t.ID] = t.Health.Since
+		}
 	}
 	return func(r resource.Resource) ([]hcp.Condition, error) {
 		b, err := kind.Decode[Spec, Status](r)
@@ -35,12 +37,15 @@ func Diagnoser(ctx context.Context, store persistence.Store, now time.Time) (fun
 			}
 			known[repository.ID()] = repository
 		}
-		isUnscanned := repository.ScanError != "" && now.Sub(repository.UnscannedSince) > unscannedGrace
-		return diagnose(b, repository, isFailing[p.Target] || isUnscanned), nil
+		unreadSince := failingSince[p.Target]
+		if repository.ScanError != "" && now.Sub(repository.UnscannedSince) > unscannedGrace {
+			unreadSince = repository.UnscannedSince
+		}
+		return diagnose(b, repository, unreadSince), nil
 	}, err
 }
 
-func diagnose(b Backup, r catalog.Repository, isUnreachable bool) (found []hcp.Condition) {
+func diagnose(b Backup, r catalog.Repository, unreadSince time.Time) (found []hcp.Condition) {
 	add := func(conditionType, reason, message string) {
 		found = append(found, hcp.Condition{Type: conditionType, Reason: reason, Message: message, Since: b.UpdatedAt})
 	}
@@ -59,8 +64,11 @@ func diagnose(b Backup, r catalog.Repository, isUnreachable bool) (found []hcp.C
 	case r.MayLackChanges(p.Backup):
 		add("backup_unverified", "changes_missed", "it may lack changes that the hypervisor did not report; take a new backup")
 	}
-	if isUnreachable {
-		add(hcp.ConditionUnobserved, netsync.ReasonProviderUnavailable, "HCP cannot read its backup target; ask the operator")
+	if !unreadSince.IsZero() {
+		found = append(found, hcp.Condition{
+			Type: hcp.ConditionUnobserved, Reason: netsync.ReasonProviderUnavailable, Since: unreadSince,
+			Message: "HCP cannot read its backup target",
+		})
 	}
 	return found
 }

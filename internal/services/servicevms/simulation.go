@@ -42,6 +42,10 @@ func (v View) simulate() {
 		return
 	}
 	runs := func(m Member) bool {
+		if !m.vm.IsLost() && !m.vm.VM.OnLostHost() { // Guests keep running while only the hypervisor's API is down.
+			known := *m.vm.VM
+			known.Reachability, m.vm.VM = nil, &known
+		}
 		return m.power() == hcp.PowerRunning && (len(m.vm.VM.VM.Volumes) > 0 || v.seatOf(m.Name).VolumeSerial == "")
 	}
 	leader := v.Simulation.Leader

@@ -175,6 +175,8 @@ func (v View) trouble(m Member) string {
 		return who + " has lost its volume"
 	case m.Health == Lost:
 		return who + " has lost its VM"
+	case m.Health == Silent && m.power() == hcp.PowerStopped && m.vm.VM.VM.Activity == "":
+		return who + " is powered off"
 	case m.ReportedAt.IsZero():
 		return who + " has not reported since its VM was created"
 	case m.Health == Silent:

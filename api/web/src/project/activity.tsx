@@ -15,7 +15,7 @@ type Event = Schemas["Event"];
 const types = [
   "resource.created,resource.updated,resource.deleted,job.failed,job.cancelled,job.needs_attention,quota.exceeded",
   "vm.started,vm.stopped,vm.failed,vm.unknown,vm.expiring,vm.expired,vm.binned,vm.restored,vm.drift_detected",
-  "vm.volume_missing,backup.completed,backup.failed,placement.violation",
+  "vm.volume_missing,backup.completed,backup.failed,placement.violation,resource.health_changed",
 ].join();
 
 const accessNouns = new Map([
@@ -26,6 +26,7 @@ const accessNouns = new Map([
 function describe({ type, subject, data }: Event): string {
   const [noun = "", verb = ""] = type.split(".");
   if (noun === "job") return `${jobTitle(data.job_kind ?? "")}: ${words(verb)}`;
+  if (data.new_health) return `Health: ${[data.new_health, words(data.reason ?? "")].filter(Boolean).join(", ")}`;
   const kind = noun === "resource" ? parseLRN(subject).kind : noun;
   return `${accessNouns.get(kind) ?? heading(kind)} ${type === "vm.unknown" ? "unreachable" : words(verb)}`;
 }

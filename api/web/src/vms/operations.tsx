@@ -191,7 +191,7 @@ function Deletion({ vm, values }: { vm: VM; values: Values }): ReactNode {
     <>
       <Affected title={title} items={[...ownData(vm), ...names(volumes.filter(isLost))]} />
       <Affected title="These are kept:" items={names(volumes.filter((volume) => !isLost(volume)))} />
-      <p>Its finished backups are kept. One that is still running is cancelled.</p>
+      <p>Its backups are kept. The delete waits for one that is still running, and fails if that does.</p>
     </>
   );
 }

@@ -195,6 +195,10 @@ func (r *role) enforce(ctx context.Context, s *spec) error {
 
 // isStarting reports whether an error says that the server takes no connections yet.
 func isStarting(err error) bool {
+	const cannotConnectNow = "57P03"
+	if refusal, isRefused := errors.AsType[*pgconn.PgError](err); isRefused {
+		return refusal.Code == cannotConnectNow
+	}
 	_, cannotConnect := errors.AsType[*pgconn.ConnectError](err)
 	return cannotConnect
 }
