@@ -33,8 +33,8 @@ type jumpHostSpec struct {
 }
 
 type jumpHostStatus struct {
-	Link  string            `json:"link" enum:"up,down" doc:"Empty until it is known"`
-	Peers map[string]string `json:"peers" doc:"Null until it is known"`
+	Health string            `json:"health" enum:"up,down" doc:"Empty until it is known"`
+	Peers  map[string]string `json:"peers" doc:"Null until it is known"`
 }
 
 // jumpHosts is a kind with jobs, a reference, its own verbs and every type of field.

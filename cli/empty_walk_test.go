@@ -170,7 +170,7 @@ const readOnlyCommands = `audit export, audit verify, auth can-i, bulk wait, clu
 	cluster verify-status, managed-service preflight, member roles,
 	operator-subscription deliveries, operator-subscription delivery, operator-subscription secret, operator-subscription status,
 	subscription deliveries, subscription delivery, subscription secret, subscription status,
-	backup-target failing-schedules, backup-target repositories, backup-target unprotected-vms, system withheld,
+	backup-target failing-schedules, backup-target repositories, backup-target unprotected-vms, system unhealthy, system withheld,
 	system freezes, system nodes, system orphans, system status, system store, token print, version, vm explain, vm history, vm wait,
 	queue credentials, queue orphans, queue peek, queue stats, topic-subscription secret, topic-subscription stats,
 	key list-deleted, key restored, key verify, key versions, secret exec, secret list-deleted, secret value,

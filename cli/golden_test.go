@@ -49,7 +49,7 @@ func aWorld(t *testing.T) *stub {
 	})
 	s.addVM("gone", func(v *hcp.VMView) { v.Lifecycle, v.State = hcp.LifecycleDeleting, hcp.StateDeleting })
 	s.addVM("broken", func(v *hcp.VMView) {
-		v.Lifecycle, v.State = hcp.LifecycleError, hcp.StateError
+		v.Lifecycle, v.State, v.Health, v.HealthReason = hcp.LifecycleError, hcp.StateError, hcp.HealthFailing, "job_failed"
 		v.LastJob = &hcp.LastJob{ID: "job_1", Kind: hcp.JobCreate, State: hcp.JobFailed, Error: hcp.Errorf(hcp.CodeNoCapacity, "no_room", "no cluster has room for this").Fault()}
 		v.Conditions = []hcp.Condition{{Type: "create_failed", Reason: "no_room", Message: "no cluster has room for this", Since: testNow.Add(-time.Hour)}}
 	})

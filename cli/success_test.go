@@ -122,7 +122,10 @@ func TestEverySuccessIsJSON(t *testing.T) {
 
 // noRoute are routes that this test's commands do not ask, and why.
 var noRoute = map[string]string{
-	"browser_sessions.create": "the browser calls it with the link that hcpctl web prints",
+	"vms.compare":              "apply calls it for a VM that exists and has user data",
+	"secrets.compare":          "apply calls it for a secret that exists",
+	"function_sources.compare": "apply calls it for a source that exists",
+	"browser_sessions.create":  "the browser calls it with the link that hcpctl web prints",
 
 	"consoles.connect":        "a WebSocket: tests/e2e/console_test.go",
 	"identity_providers.list": "a login with a browser: TestLoginNamesTheProvidersThereAre",

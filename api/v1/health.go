@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -30,4 +31,13 @@ type VMService struct {
 	Project hcp.ProjectID `json:"project" doc:"The tenant's project"`
 	Member  string        `json:"member" doc:"The VM's name within the resource"`
 	Role    string        `json:"role,omitempty" doc:"The member's last observed role, such as primary or standby. The VMs of Kubernetes have none"`
+}
+
+// HealthField returns the name of the field that has the derived health of the kind's resources. A kind that has a field
+// health of its own keeps that.
+func (k Kind) HealthField() string {
+	if slices.ContainsFunc(k.Fields, func(f KindField) bool { return f.Name == "health" }) {
+		return "overall_health"
+	}
+	return "health"
 }

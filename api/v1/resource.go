@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -22,15 +23,16 @@ func (r *Resource) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &r.ResourceView); err != nil {
 		return err
 	}
-	if hcp.HealthField(r.Kind) != "health" {
-		r.Health = "" // It is a field of the kind.
+	isHealthOfKind := r.OverallHealth != "" || !slices.Contains(hcp.Healths(), r.Health) // See Kind.HealthField.
+	if isHealthOfKind {
+		r.Health = ""
 	}
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	err := decoder.Decode(&r.Fields)
 	for f := range reflect.TypeFor[hcp.ResourceView]().Fields() {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if name != "health" || hcp.HealthField(r.Kind) == name {
+		if name != "health" || !isHealthOfKind {
 			delete(r.Fields, name)
 		}
 	}

@@ -17,8 +17,9 @@ import (
 const compareParallel = 8
 
 // Compare has the server compare the fields that it never returns, such as passwords and user data. Call it before Plan,
-// which otherwise takes them as unchanged.
-func (w *World) Compare(ctx context.Context, at Clients, docs []Document) error {
+// which otherwise takes them as unchanged. Without mayUpdate the plan only reports a difference, because the manifest
+// may have a value that was revoked.
+func (w *World) Compare(ctx context.Context, at Clients, docs []Document, mayUpdate bool) error {
 	results := make([][]v1.ComparedField, len(docs))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(compareParallel)
@@ -42,6 +43,12 @@ func (w *World) Compare(ctx context.Context, at Clients, docs []Document) error 
 	err := group.Wait()
 	w.compared = map[string][]v1.ComparedField{}
 	for i, d := range docs {
+		for j, f := range results[i] {
+			if f.Result == v1.CompareUpdatable && !mayUpdate {
+				results[i][j].Result = v1.CompareFixed
+				results[i][j].Reason = "it may have been rotated; add --update-secrets to replace it with the manifest's value"
+			}
+		}
 		w.compared[d.key()] = results[i]
 	}
 	return err

@@ -31,15 +31,17 @@ func TestManifestsCompareWriteOnlyFields(t *testing.T) {
 	}
 	v.ok(secret("value: old"), "apply -f -", "created")
 	v.ok(secret("value_base64: "+base64.StdEncoding.EncodeToString([]byte("old"))), diff, "No changes")
-	differs(secret("value: "+vaultMark), "value: (sensitive value)")
+	differs(secret("value: "+vaultMark), "value: differs")
+	v.ok(secret("value: "+vaultMark), "apply -f -", "")
+	v.prints("old", "", "secret value pw") // An apply brought back a value that had been rotated and destroyed.
 	for range 2 {
-		v.ok(secret("value: "+vaultMark), "apply -f -", "")
+		v.ok(secret("value: "+vaultMark), "apply -f - --update-secrets", "")
 		v.prints("2\n", "", "secret get pw --jq .latest_version")
 	}
 	v.prints(vaultMark, "", "secret value pw")
 	v.ok("", "secret delete-version pw --version 2", "")
 	differs(secret("value: "+vaultMark), "the latest version is deleted")
-	v.ok(secret("value: "+vaultMark), "apply -f -", "")
+	v.ok(secret("value: "+vaultMark), "apply -f - --update-secrets", "")
 	v.prints("2\n", "", "secret get pw --jq .latest_version")
 
 	vm := func(spec string) string {

@@ -24,7 +24,7 @@ func standsAlone(k kind.Kind) bool {
 	ofProduct, _ := services.All().Named(k.Name)
 	return k.OpsScope || ofProduct.SpecType != k.SpecType || slices.Contains([]string{
 		"ssh-key", "key", "secret", "function-source", "queue", "topic", "topic-subscription",
-		"subscription", "backup-schedule", "alarm", "budget", // They learn of a fault when they next run.
+		"subscription", "alarm", "budget",
 	}, k.Name)
 }
 
@@ -55,7 +55,7 @@ func checkHealth(p *project, v variant) {
 	p.expect(strings.Contains(listed, `"id":"`+r.id+`"`), "the operator's list lacks it: %s", listed)
 	if !v.Custom {
 		matches := func(test string) bool {
-			filter := url.QueryEscape(hcp.HealthField(v.Name) + test)
+			filter := url.QueryEscape(v.HealthField() + test)
 			return strings.Contains(p.ok("GET", p.collection(v.Kind)+"?filter="+filter, nil).text, `"id":"`+r.id+`"`)
 		}
 		p.expect(matches(" != ok") && !matches(" = ok"), "a filter on its health gives a wrong result")
@@ -109,19 +109,20 @@ func (l *lab) setVMsDown(vms []v1.OpsVM, isDown bool) {
 	}
 }
 
-// A floating IP and a DNS record stayed active after their VM was gone, and led nowhere.
+// A floating IP, a DNS record and a backup schedule looked healthy after their VM was gone.
 func TestWhatFollowsADeletedVMIsFailing(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, suiteKinds)
 	for _, finding := range l.collect(func() {
-		for _, name := range []string{"floating-ip", "dns-record"} {
+		reasons := map[string]string{"floating-ip": "not_serving", "dns-record": "not_serving", "backup-schedule": "cannot_run"}
+		for name, reason := range reasons {
 			p := l.newProject()
 			k := p.kindNamed(name)
 			i := slices.IndexFunc(k.Fields, func(f v1.KindField) bool { return f.Name == "vm" })
 			r := p.create(variant{k, k.Fields[i]})
 			l.expect(l.healthOf(r.path).Health == hcp.HealthOK, "the %s is %+v", name, l.healthOf(r.path))
 			l.ok("DELETE", p.targets["vm"].path, nil)
-			l.expect(l.healthOf(r.path).Reason == "not_serving", "without its VM, the %s is %+v", name, l.healthOf(r.path))
+			l.expect(l.healthOf(r.path).Reason == reason, "without its VM, the %s is %+v", name, l.healthOf(r.path))
 		}
 	}) {
 		t.Error(finding)

@@ -27,10 +27,10 @@ const trialPlaybook = `
         fields: {access: {cidrs: [10.1.0.0/16]}}
         secrets: {password: interim-hidden}
         update_secrets: always
-    - lotuscloud.hcp.resource: {kind: datastore, name: orders, secrets: {password: second-hidden}}
+    - lotuscloud.hcp.resource: {kind: datastore, name: orders, secrets: {password: second-hidden}, update_secrets: on_change}
       register: rotated
       failed_when: rotated is not changed
-    - lotuscloud.hcp.resource: {kind: datastore, name: orders, secrets: {password: unused-hidden}, update_secrets: on_create}
+    - lotuscloud.hcp.resource: {kind: datastore, name: orders, secrets: {password: unused-hidden}}
     - lotuscloud.hcp.vm: {name: seeded, image: tiny, flavor: tiny, user_data: one-hidden}
     - lotuscloud.hcp.vm: {name: seeded, user_data: two-hidden}
     - lotuscloud.hcp.resource: {kind: datastore, name: orders, fields: {access: {cidr: []}}}
@@ -56,7 +56,7 @@ func TestAnsibleManagesTheTrialDatastore(t *testing.T) {
 	n, _ := startTrial(t)
 	out := n.play(trialPlaybook)
 	n.omits(out, "-hidden")
-	n.match("the playbook", out, []string{"user_data differs, and is not applied"})
+	n.match("the playbook", out, []string{"user_data differs, and is not applied", "password differs, and is not applied"})
 	n.ok("datastore connection orders", "admin:second-hidden@")
 	n.ok("datastore get orders --jq .access.cidrs[]", "^10.1.0.0/16\n$")
 }

@@ -28,7 +28,9 @@ func TestAManifestHasNestedFieldsAndSecrets(t *testing.T) {
 	n.ok("datastore connection orders", secret)
 	n.omits(n.run(true, ordersManifest, "diff -f - --detailed-exitcode", "^No changes"), secret)
 	rotated := strings.Replace(ordersManifest, secret, secret+"-2", 1)
-	n.omits(n.run(true, rotated, "apply -f -", `password: \(sensitive value\)`), secret)
+	n.omits(n.run(true, rotated, "apply -f -", "password: .*add --update-secrets"), secret) // It could bring back a revoked one.
+	n.ok("datastore connection orders", secret+"@")
+	n.omits(n.run(true, rotated, "apply -f - --update-secrets", `password: \(sensitive value\)`), secret)
 	n.ok("datastore connection orders", secret+"-2")
 
 	changed := strings.Replace(ordersManifest, "10.0.0.0/8", "10.1.0.0/16", 1)

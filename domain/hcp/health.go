@@ -24,15 +24,6 @@ func (h Health) Compare(other Health) int {
 	return cmp.Compare(slices.Index(Healths(), h), slices.Index(Healths(), other))
 }
 
-// HealthField returns the name of the field that has the Health of a kind's resources. An HTTP target's field health is
-// the result of its health check.
-func HealthField(kind string) string {
-	if kind == "http-target" {
-		return "overall_health"
-	}
-	return "health"
-}
-
 // Assessment is a Health with its cause, which is empty for HealthOK.
 type Assessment struct {
 	Health Health
@@ -79,12 +70,16 @@ func (c Condition) Health() Health {
 		return HealthOK
 	case ConditionUnobserved, "nodes_unknown", "replicas_unknown", ConditionNotEvaluated:
 		return HealthUnknown
-	case ConditionDependencyFailing, "missing", "expired", "not_serving", "unusable", "undelivered", // several kinds
+	case ConditionDependencyFailing, "missing", "expired", "not_serving", "unusable", "undelivered", "cannot_run", // several kinds
 		ConditionCrashed, ConditionHAError, ConditionIOError, ConditionRestoreIncomplete, "host_reboot", // VMs
 		"no_primary", "read_only", "commits_waiting", "failover_blocked", // databases
 		"not_connected", "no_next_hop", "no_healthy_member", "unhealthy", "bucket_unreadable", "no_certificate", // networking
-		"files_lost", "replicas_failing":
+		"files_lost", "export_down", "not_restorable", "public_url_failing":
 		return HealthFailing
+	case "waf_failed":
+		if c.Reason == "requests_refused" {
+			return HealthFailing
+		}
 	}
 	return HealthDegraded
 }
@@ -123,19 +118,7 @@ func (r ResourceView) Assess() Assessment {
 
 // Assessment returns the health that a response has. It is zero if the response is not that of a get or a list.
 func (r ResourceView) Assessment() Assessment {
-	if HealthField(r.Kind) != "health" {
-		r.Health = r.OverallHealth
-	}
-	return Assessment{r.Health, r.HealthReason, r.HealthMessage}
-}
-
-// SetHealth puts an assessment into the view.
-func (r *ResourceView) SetHealth(a Assessment) {
-	health := &r.Health
-	if HealthField(r.Kind) != "health" {
-		health = &r.OverallHealth
-	}
-	*health, r.HealthReason, r.HealthMessage = a.Health, a.Reason, a.Message
+	return Assessment{cmp.Or(r.OverallHealth, r.Health), r.HealthReason, r.HealthMessage}
 }
 
 var unreachable = Assessment{HealthUnknown, "unreachable", "HCP cannot reach its hypervisor"}
@@ -151,7 +134,11 @@ func (k Known) assess(v *VMView) Assessment {
 	}
 	a = a.With(v.Conditions...)
 	for _, d := range v.Drift {
-		a = a.Or(Assessment{HealthDegraded, "drift", "its " + d.Field + " is " + d.Observed + " instead of " + d.Desired})
+		drift := Assessment{HealthDegraded, "drift", "its " + d.Field + " is " + d.Observed + " instead of " + d.Desired}
+		if d.Field == "power" && v.Desired.Power == PowerRunning {
+			drift.Health = HealthFailing
+		}
+		a = a.Or(drift)
 	}
 	for _, volume := range v.Volumes {
 		if volume.State == VolumeMissing {

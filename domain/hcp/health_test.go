@@ -53,7 +53,7 @@ func TestTheHealthOfAVM(t *testing.T) {
 	}{
 		"running":                 {func(*Known) {}, HealthOK, ""},
 		"stopped on purpose":      {func(k *Known) { k.VM.Power, k.VM.Desired.Power = PowerStopped, PowerStopped }, HealthOK, ""},
-		"stopped outside":         {func(k *Known) { k.VM.Power = PowerStopped }, HealthDegraded, "drift"},
+		"stopped outside":         {func(k *Known) { k.VM.Power = PowerStopped }, HealthFailing, "drift"},
 		"crashed":                 {func(k *Known) { k.VM.Conditions = conditionsOf(ConditionCrashed) }, HealthFailing, ConditionCrashed},
 		"halted by a KVM failure": {func(k *Known) { k.VM.Power = PowerPaused }, HealthFailing, "paused"},
 		"unreachable":             {func(k *Known) { k.Reachability = &Reachability{} }, HealthUnknown, "unreachable"},

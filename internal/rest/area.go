@@ -27,6 +27,8 @@ type Area struct {
 	Explain map[string]Explainer
 	// Conditions finds those that resources have besides their stored ones, by the name of their kind.
 	Conditions map[string]ConditionFinder
+	// ReportsOwnHealth names the kinds that get no event for a change of health, because they have events of their own for that.
+	ReportsOwnHealth []string
 	// Bindable lets a role binding be limited to a resource of a kind that has no generic routes, by the name of the kind.
 	Bindable map[string]BindableFinder
 	// KeepsAccess names the kinds whose resources give their creator access that does not end with the creator's roles.

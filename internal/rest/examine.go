@@ -48,8 +48,9 @@ func (s *Server) NewExaminer() *Examiner {
 
 // Examine completes a resource's conditions, and derives its health.
 func (e *Examiner) Examine(ctx context.Context, r resource.Resource) (Examined, error) {
+	k, _ := e.server.Kinds.Named(r.Kind)
 	if r.ObservedGeneration > 0 && r.AcceptsReferences() {
-		found, err := e.diagnose(ctx, r)
+		found, err := e.diagnose(ctx, k, r)
 		if err != nil {
 			return Examined{}, err
 		}
@@ -65,11 +66,15 @@ func (e *Examiner) Examine(ctx context.Context, r resource.Resource) (Examined, 
 	}
 	shared := r.MetaView()
 	shared.Withheld = e.withheld[key][r.ID].Permissions
-	shared.SetHealth(shared.Assess())
+	a := shared.Assess()
+	shared.Health, shared.HealthReason, shared.HealthMessage = a.Health, a.Reason, a.Message
+	if k.HealthField() != "health" {
+		shared.Health, shared.OverallHealth = "", a.Health
+	}
 	return Examined{r, shared}, nil
 }
 
-func (e *Examiner) diagnose(ctx context.Context, r resource.Resource) (all []hcp.Condition, _ error) {
+func (e *Examiner) diagnose(ctx context.Context, k kind.Kind, r resource.Resource) (all []hcp.Condition, _ error) {
 	diagnoses, err := e.diagnosesOf(ctx, r.Kind)
 	if err != nil {
 		return nil, err
@@ -80,6 +85,9 @@ func (e *Examiner) diagnose(ctx context.Context, r resource.Resource) (all []hcp
 			return nil, err
 		}
 		all = append(all, found...)
+	}
+	if len(k.CopyOf) > 0 { // A copy of data does not need its source.
+		return all, nil
 	}
 	inherited, err := e.inherit(ctx, r)
 	for _, c := range inherited {
@@ -113,11 +121,8 @@ func (e *Examiner) diagnosesOf(ctx context.Context, kindName string) ([]Diagnosi
 }
 
 // inherit returns the conditions that a resource has because of what it belongs to, as a user belongs to a database. A
-// copy of data does not need its source, and a part does not need the resource that it serves.
+// part does not need the resource that it serves.
 func (e *Examiner) inherit(ctx context.Context, r resource.Resource) (all []hcp.Condition, _ error) {
-	if k, _ := e.server.Kinds.Named(r.Kind); len(k.CopyOf) > 0 {
-		return nil, nil
-	}
 	for _, edge := range r.Edges {
 		if edge.Type != hcp.EdgeBelongsTo || edge.Owned {
 			continue
@@ -169,10 +174,10 @@ func inherited(noun string, owner Examined) (all []hcp.Condition) {
 	return all
 }
 
-// HealthFields returns the fields with which a filter tests the health of a kind's resources.
-func HealthFields(kindName string) []filter.Field {
+// HealthFields returns the fields with which a filter tests a health that has the name.
+func HealthFields(name string) []filter.Field {
 	return []filter.Field{
-		{Name: hcp.HealthField(kindName), Kind: filter.Word, Words: Words(hcp.Healths())},
+		{Name: name, Kind: filter.Word, Words: Words(hcp.Healths())},
 		{Name: "health_reason", Kind: filter.Text},
 	}
 }

@@ -56,12 +56,12 @@ func TestAReapplyUndoesNoSettingOfALoadBalancerUnasked(t *testing.T) {
 	}
 
 	w.run("only_copy", "http-load-balancer reapply orders", body{"overwrite": true})
-	w.run("only_copy", "http-load-balancer reapply orders", body{"overwrite": true, "drop_certificates": []string{"other"}})
+	w.run("only_copy", "http-load-balancer reapply orders", body{"overwrite": true, "drop_certificates": "other"})
 	if len(w.configs["m1"].Certificates) != 1 {
 		t.Fatal("overwrite has removed the only copy of a key")
 	}
 
-	w.run("", "http-load-balancer reapply orders", body{"overwrite": true, "drop_certificates": []string{"newer"}})
+	w.run("", "http-load-balancer reapply orders", body{"overwrite": true, "drop_certificates": "newer"})
 	w.awaitConditions()
 	for member, c := range w.configs {
 		if len(c.Routes) != 1 || c.Shield.Mode != balancer.Block || len(c.Certificates) != 0 {
@@ -76,7 +76,7 @@ func TestAReapplyDropsNoKeyThatTheMembersHaveNotReported(t *testing.T) {
 	w.statusOf = func(balancer.Config) any { return balancer.Status{} }
 	w.loseChange(func(_ *protocol.Network, c *balancer.Config) { c.Shield.Mode = balancer.Block })
 	w.run("members_down", "http-load-balancer reapply orders", body{"overwrite": true})
-	w.run("", "http-load-balancer reapply orders", body{"overwrite": true, "drop_certificates": []string{"all"}})
+	w.run("", "http-load-balancer reapply orders", body{"overwrite": true, "drop_certificates": "all"})
 }
 
 func TestAReapplyWidensNoAllowedRange(t *testing.T) {

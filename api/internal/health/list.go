@@ -30,7 +30,7 @@ func listUnhealthy(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	for _, k := range s.Kinds {
 		kinds = append(kinds, k.Name)
 	}
-	where, _, searchErr := c.Search(append(rest.HealthFields(""),
+	where, _, searchErr := c.Search(append(rest.HealthFields("health"),
 		filter.Field{Name: "kind", Kind: filter.Word, Words: kinds},
 		filter.Field{Name: "name", Kind: filter.Text},
 		filter.Field{Name: "project", Kind: filter.Name},

@@ -67,13 +67,17 @@ func (m *Monitor) Step(ctx context.Context) (hasChanges bool, _ error) {
 	for _, r := range records {
 		unseen[r.ID] = r
 	}
+	var reportThemselves []string
+	for _, area := range s.Areas {
+		reportThemselves = append(reportThemselves, area.ReportsOwnHealth...)
+	}
 	counts := map[series]int{}
 	var changes []change
 	err = survey(ctx, s, func(p patient) {
 		if p.isUnhealthy() {
 			counts[series{p.kind, announcement{p.Health, p.Reason}}]++
 		}
-		if c, isNews := compare(p, unseen[p.ID]); isNews {
+		if c, isNews := compare(p, unseen[p.ID]); isNews && !slices.Contains(reportThemselves, p.kind) {
 			changes = append(changes, c)
 		}
 		delete(unseen, p.ID)
@@ -121,10 +125,9 @@ func compare(p patient, record persistence.Record) (_ change, isNews bool) {
 }
 
 // isQuiet reports whether a health gets no event. The owner of a part speaks for it, and a provider's outage must not become
-// a notification for each of thousands of resources. Alarms and budgets have events that follow their own settings.
+// a notification for each of thousands of resources.
 func isQuiet(p patient) bool {
-	return p.IsTransient() || p.Project.IsSystem() || p.Health == hcp.HealthUnknown || p.Reason == hcp.ConditionDependencyFailing ||
-		p.kind == "alarm" || p.kind == "budget"
+	return p.IsTransient() || p.Project.IsSystem() || p.Health == hcp.HealthUnknown || p.Reason == hcp.ConditionDependencyFailing
 }
 
 // announce is fenced by the versions of the records, so that two leaders cannot both emit an event.

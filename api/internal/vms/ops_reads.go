@@ -22,7 +22,7 @@ func (o owners) opsView(c *rest.Call, vm shownVM) (_ v1.OpsVM, err error) {
 }
 
 func opsListVMs(s *rest.Server, c *rest.Call) (rest.Answer, error) {
-	f, filter, err := vmFilter(s, c, rest.HealthFields("")...)
+	f, filter, err := vmFilter(s, c, rest.HealthFields("health")...)
 	if err != nil {
 		return rest.Answer{}, err
 	}

@@ -32,7 +32,7 @@ func getVM(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 }
 
 func (s *handlers) listVMs(c *rest.Call) (rest.Answer, error) {
-	f, filter, err := vmFilter(s.Server, c, rest.HealthFields("")...)
+	f, filter, err := vmFilter(s.Server, c, rest.HealthFields("health")...)
 	if err != nil {
 		return rest.Answer{}, err
 	}

@@ -18,6 +18,12 @@ import (
 type fileFlags struct {
 	files    []string
 	operator string
+	// updatesSecrets lets the plan replace secret fields that differ.
+	updatesSecrets bool
+}
+
+func (f *fileFlags) addSecretsFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.updatesSecrets, "update-secrets", false, "replace passwords and other secrets that differ from the manifest")
 }
 
 func addFileFlags(a *command.App, cmd *cobra.Command) *fileFlags {
@@ -53,6 +59,7 @@ func Command(a *command.App) *cobra.Command {
 			command.Example("Also delete labeled VMs that are no longer in any manifest", "apply -f deploy/ --prune -l app=shop")),
 	}
 	f, allow := addFileFlags(a, cmd), consent{}
+	f.addSecretsFlag(cmd)
 	dryRun := cmd.Flags().Bool("dry-run", false, "show the plan and validate it on the server without applying it")
 	cmd.Flags().BoolVar(&allow.destructive, "allow-destructive", false, "allow changes that detach disks")
 	cmd.Flags().BoolVar(&allow.stop, "allow-stop", false, "allow stopping VMs that cannot be resized while running")
@@ -119,6 +126,7 @@ func DiffCommand(a *command.App) *cobra.Command {
 			command.Example("Exit with code 20 if there are changes", "diff -f deploy/ --detailed-exitcode")),
 	}
 	f := addFileFlags(a, cmd)
+	f.addSecretsFlag(cmd)
 	detailed := cmd.Flags().Bool("detailed-exitcode", false, "exit with code 20 if there are changes and 0 if there are none")
 	pruneBy := addPruneFlags(cmd, "also show the resources that apply --prune would delete")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -209,11 +217,13 @@ type plan struct {
 	clients manifest.Clients
 	changes []manifest.Change
 
+	updatesSecrets bool
+
 	foreseen [][]string // the server's warnings about the dry run of each change
 }
 
 func readPlan(ctx context.Context, a *command.App, f *fileFlags, gone bool) (*plan, error) {
-	p := &plan{a: a}
+	p := &plan{a: a, updatesSecrets: f.updatesSecrets}
 	err := p.readDocuments(f.files)
 	if err != nil {
 		return nil, err
@@ -231,7 +241,7 @@ func readPlan(ctx context.Context, a *command.App, f *fileFlags, gone bool) (*pl
 	if gone {
 		p.changes = manifest.PlanDelete(p.world, p.docs)
 	} else {
-		if err := p.world.Compare(client.OnWarning(ctx, nil), p.clients, p.docs); err != nil {
+		if err := p.world.Compare(client.OnWarning(ctx, nil), p.clients, p.docs, p.updatesSecrets); err != nil {
 			return nil, a.About("", "", "").Failed(err)
 		}
 		p.changes = manifest.Plan(p.world, p.docs)

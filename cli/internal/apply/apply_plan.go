@@ -235,7 +235,7 @@ func planText(changes []manifest.Change, paint bool) string {
 		}
 	}
 	if count[unapplied] > 0 {
-		parts = append(parts, fmt.Sprintf("%d with differences that apply cannot change", count[unapplied]))
+		parts = append(parts, fmt.Sprintf("%d with differences that are not applied", count[unapplied]))
 	}
 	if count[skipped] > 0 {
 		parts = append(parts, fmt.Sprintf("%d skipped", count[skipped]))

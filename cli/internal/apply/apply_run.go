@@ -204,7 +204,7 @@ func (r *applying) again(ctx context.Context, c manifest.Change) (manifest.Chang
 	docs := []manifest.Document{c.Document}
 	now, err := manifest.Read(ctx, r.clients, docs)
 	if err == nil && c.Verb != manifest.Delete {
-		err = now.Compare(ctx, r.clients, docs)
+		err = now.Compare(ctx, r.clients, docs, r.updatesSecrets)
 	}
 	if err != nil {
 		return c, at(r.a, c).About(c.Noun(), c.Name, "get").Failed(err)

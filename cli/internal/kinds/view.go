@@ -60,7 +60,7 @@ func listing(k command.Kind) command.Listing[v1.Resource] {
 			return command.LastJobText(r.LastJob)
 		}})
 	}
-	head := display.Upper(strings.ReplaceAll(hcp.HealthField(k.Name), "_", " "))
+	head := display.Upper(strings.ReplaceAll(k.HealthField(), "_", " "))
 	columns = append(columns, command.HealthColumn(head, v1.Resource.Assessment))
 	return command.Listing[v1.Resource]{Noun: k.PluralNoun(), Name: command.ResourceRef, Columns: columns}
 }

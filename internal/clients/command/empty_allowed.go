@@ -34,8 +34,8 @@ var readCommands = []string{
 	"member roles",
 	"policy violations",
 	"policy report", "schema", "search", "service-account get-key", "sim count", "sim sessions", "support-bundle", "system data-keys",
-	"system freezes", "system nodes", "system orphans", "system store", "system withheld", "token print", "top", "version", "vm logs",
-	"vm metrics", "whoami", "zone capabilities", "zone capacity",
+	"system freezes", "system nodes", "system orphans", "system store", "system unhealthy", "system withheld", "token print", "top",
+	"version", "vm logs", "vm metrics", "whoami", "zone capabilities", "zone capacity",
 }
 
 // optionalEverywhere are flags that never affect what a command acts on.

@@ -40,7 +40,7 @@ func (k *Kind) describeFields() error {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		taken[name] = true
 	}
-	taken["health"] = hcp.HealthField(k.Name) == "health"
+	taken["health"] = false // See v1.Kind.HealthField.
 	spec, err := describeStruct(k.SpecType, inSpec)
 	var status []v1.KindField
 	if err == nil && !k.Ops {

@@ -43,7 +43,7 @@ func (k Collection) filterFields() (fields []filter.Field) {
 	if k.Phases != nil {
 		fields = append(fields, filter.Field{Name: "phase", Kind: filter.Word, Words: k.Phases})
 	}
-	return append(fields, rest.HealthFields(k.Name)...)
+	return append(fields, rest.HealthFields(k.HealthField())...)
 }
 
 // fieldTests returns the tests of the parameter field.

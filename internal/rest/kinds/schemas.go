@@ -37,7 +37,7 @@ type updateFields struct {
 func (k Collection) Bodies() kindBodies {
 	create, update, view := fieldsOf[createFields](), fieldsOf[updateFields](), fieldsOf[hcp.ResourceView]()
 	view = slices.DeleteFunc(view, func(f reflect.StructField) bool {
-		return f.Type == reflect.TypeFor[hcp.Health]() && f.Tag.Get("json") != hcp.HealthField(k.Name)+",omitempty"
+		return f.Type == reflect.TypeFor[hcp.Health]() && f.Tag.Get("json") != k.HealthField()+",omitempty"
 	})
 	if k.OpsScope {
 		create[0].Tag = `doc:"Unique among the resources of this kind" ` + create[0].Tag

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -74,9 +76,46 @@ func diagnose(b Backup, r catalog.Repository, unreadSince time.Time) (found []hc
 }
 
 // DiagnoseSchedule returns the conditions of a schedule. One that is paused has none.
-func DiagnoseSchedule(_ context.Context, o Schedule, _ kind.Sight) ([]hcp.Condition, error) {
-	if o.Spec.Paused || o.Status.LastError == "" {
+func DiagnoseSchedule(ctx context.Context, o Schedule, s kind.Sight) (found []hcp.Condition, _ error) {
+	if o.Spec.Paused {
 		return nil, nil
 	}
-	return []hcp.Condition{{Type: "backup_failed", Reason: "run_failed", Message: o.Status.LastError, Since: o.UpdatedAt}}, nil
+	add := func(conditionType, reason, message string) {
+		found = append(found, hcp.Condition{Type: conditionType, Reason: reason, Message: message, Since: o.UpdatedAt})
+	}
+	if o.Status.LastError != "" {
+		add("backup_failed", "run_failed", o.Status.LastError)
+	}
+	switch target, err := findTarget(ctx, s.Store, o.Spec.Target); {
+	case hcp.IsCode(err, hcp.CodeUnavailable), hcp.IsCode(err, hcp.CodeInternal):
+		return nil, err
+	case err != nil:
+		add("cannot_run", "no_target", hcp.AsError(err).Message)
+	case target.Health.State == backend.Failing:
+		add("cannot_run", netsync.ReasonProviderUnavailable, "its backup target does not work; ask the operator")
+	}
+	hasSource, err := hasSource(ctx, s.Store, o)
+	if !hasSource && !slices.ContainsFunc(found, func(c hcp.Condition) bool { return c.Type == "cannot_run" }) {
+		add("cannot_run", "no_source", "it has nothing to back up, because its source is deleted or no VM has the labels of its selector")
+	}
+	return found, err
+}
+
+func hasSource(ctx context.Context, store persistence.Store, o Schedule) (exists bool, err error) {
+	switch {
+	case len(o.Spec.Selector) > 0:
+		vms, err := store.ListVMs(ctx, persistence.VMFilter{Project: o.Project, Labels: o.Spec.Selector, Page: persistence.Page{Limit: 1}})
+		return len(vms) > 0, err
+	case o.Spec.VM != "":
+		var k hcp.Known
+		k, err = store.GetVM(ctx, o.Project, o.Spec.VM)
+		exists = k.VM.Lifecycle != hcp.LifecycleDeleted
+	default:
+		_, err = volumes.Find(ctx, store, o.Project, string(o.Status.Private.Volume))
+		exists = true
+	}
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return false, nil
+	}
+	return exists, err
 }

@@ -51,6 +51,9 @@ func observeRevisions(a app, reported workload.Status, found *kind.Finding) {
 		switch who := fmt.Sprintf("revision %d: ", number); {
 		case s.Problem.Reason != "":
 			servicevms.Note(found, "replicas_failing", reasonOf(s.Problem), who+servicevms.Printable(s.Problem.Message))
+			if s.Ready == 0 {
+				servicevms.Note(found, servicevms.ConditionNotServing, "no_replica", who+"no replica is ready, so its requests fail")
+			}
 		case !isReported && a.Activity == "":
 			servicevms.Note(found, "replicas_unknown", "not_reported", who+"the active gateway does not run it")
 		}
@@ -77,7 +80,11 @@ func observePublic(ctx context.Context, a app, see kind.Sight, found *kind.Findi
 		}
 		if seen.Exists() {
 			for _, c := range seen.Resource.Conditions {
-				servicevms.Note(found, "public_url_failing", c.Reason, "its "+part.Kind+" reports: "+c.Message)
+				conditionType := "public_url_degraded"
+				if c.Health() == hcp.HealthFailing {
+					conditionType = "public_url_failing"
+				}
+				servicevms.Note(found, conditionType, c.Reason, "its "+part.Kind+" reports: "+c.Message)
 			}
 		}
 	}

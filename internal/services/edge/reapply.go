@@ -17,7 +17,7 @@ import (
 type ReapplyArgs struct {
 	Overwrite bool `json:"overwrite,omitempty" doc:"Replace the routes, targets and policies that differ from HCP's, and remove those that HCP does not know"`
 
-	DropCertificates []string `json:"drop_certificates,omitempty" maxItems:"1000" doc:"The IDs of the certificates whose private keys overwrite may delete from the members, or all"`
+	DropCertificates string `json:"drop_certificates,omitempty" maxLength:"50000" doc:"The comma-separated IDs of the certificates whose private keys overwrite may delete from the members, or all"`
 }
 
 // allCertificates in DropCertificates also stands for those that no member has reported.
@@ -57,7 +57,7 @@ func compareSettings(ctx context.Context, b *LoadBalancer) error {
 // checkKeys refuses to delete a private key that only the members have, unless the request names its certificate. newer is
 // nil if their settings are unknown.
 func checkKeys(ctx context.Context, b *LoadBalancer, view servicevms.View, stored, newer balancer.Digests) error {
-	dropped := kind.ArgsOf[ReapplyArgs](*b).DropCertificates
+	dropped := strings.Fields(strings.ReplaceAll(kind.ArgsOf[ReapplyArgs](*b).DropCertificates, ",", " "))
 	mayHaveKeys := slices.ContainsFunc(view.Members, func(m servicevms.Member) bool { return m.Health != servicevms.Lost })
 	if !mayHaveKeys || slices.Contains(dropped, allCertificates) {
 		return nil

@@ -115,6 +115,9 @@ func diagnosePool(p *Pool, f facts, found *kind.Finding) {
 	for _, n := range r.in(serving, retiring, draining, stranded) {
 		f.diagnose(*n, found)
 	}
+	if p.Status.Ready == 0 && p.Status.Size > 0 && p.Activity == "" {
+		servicevms.Note(found, servicevms.ConditionNotServing, "no_ready_node", "none of its nodes is ready")
+	}
 }
 
 func (f facts) diagnose(n node, found *kind.Finding) {

@@ -102,6 +102,9 @@ func (v View) diagnose(spec Spec, state *State) (found kind.Finding) {
 	}
 	for _, m := range heard {
 		for _, c := range m.Conditions {
+			if leader := v.Leader().Name; c.Type == "read_only" && leader != "" && leader != m.Name { // The group still takes writes.
+				c.Type = "replica_full"
+			}
 			Note(&found, c.Type, c.Reason, "member "+m.Name+": "+c.Message)
 		}
 		if has := state.member(m.Name).StorageGiB; m.isFilling(has) {

@@ -40,7 +40,6 @@ export function Progress({ state }: { state: string }): ReactNode {
 }
 
 interface Observed {
-  kind?: string;
   state: string;
   phase?: string;
   health?: string;
@@ -52,7 +51,7 @@ interface Observed {
 
 /** Returns the health if it is not ok, unless the state says all, as it does while a resource is being created. */
 function troubleOf(resource: Observed): string | undefined {
-  const health = resource.kind === "http-target" ? resource.overall_health : resource.health;
+  const health = resource.overall_health ?? resource.health;
   const isInTransit = ["creating", "deleting", "deleted"].includes(resource.health_reason ?? "");
   return health === "ok" || isInTransit ? undefined : health;
 }

@@ -26,9 +26,10 @@ func Area(s *rest.Server) rest.Area {
 		return err
 	}
 	return rest.Area{
-		Explain:    map[string]rest.Explainer{alarms.Name: explain},
-		Conditions: map[string]rest.ConditionFinder{alarms.Name: findCondition},
-		Checks:     []rest.Check{{Find: findAttention}},
+		Explain:          map[string]rest.Explainer{alarms.Name: explain},
+		Conditions:       map[string]rest.ConditionFinder{alarms.Name: findCondition},
+		ReportsOwnHealth: []string{alarms.Name},
+		Checks:           []rest.Check{{Find: findAttention}},
 	}
 }
 

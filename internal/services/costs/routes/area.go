@@ -42,9 +42,10 @@ func Area(*rest.Server) rest.Area {
 		{Name: "org", Type: "string", Doc: "Name, ID or LRN. A deleted organization is found only by its ID or LRN"},
 	}, tenant.Query...)
 	return rest.Area{
-		Routes:     []rest.Route{tenant, ops},
-		Conditions: map[string]rest.ConditionFinder{costs.KindBudget: rest.Each(costs.DiagnoseBudget)},
-		Checks:     []rest.Check{{Rank: rest.RankAccounting, Find: costTrouble}},
+		Routes:           []rest.Route{tenant, ops},
+		Conditions:       map[string]rest.ConditionFinder{costs.KindBudget: rest.Each(costs.DiagnoseBudget)},
+		ReportsOwnHealth: []string{costs.KindBudget},
+		Checks:           []rest.Check{{Rank: rest.RankAccounting, Find: costTrouble}},
 	}
 }
 

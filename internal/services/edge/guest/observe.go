@@ -78,13 +78,13 @@ func (r *role) isWAFFailing(failures int64) bool {
 }
 
 func wafCondition(mode string) protocol.Condition {
-	effect := "pass without inspection"
+	reason, effect := "no_answer", "pass without inspection"
 	if mode == balancer.Block {
-		effect = "get status 503"
+		reason, effect = "requests_refused", "get status 503"
 	}
 	return protocol.Condition{
 		Type:    "waf_failed",
-		Reason:  "no_answer",
+		Reason:  reason,
 		Message: "the WAF is down or overloaded, so requests " + effect + "; if that lasts, set a rate limit or choose a larger flavor",
 	}
 }

@@ -62,7 +62,8 @@ func count(a *v1.Attention, r resource.Resource, applies func(hcp.Condition) boo
 // stopsService leaves out what only the tenant's own settings cause, such as a missing certificate.
 func stopsService(c hcp.Condition) bool {
 	return slices.Contains([]string{
-		servicevms.ConditionNoPrimary, servicevms.ConditionNotServing, "read_only", "commits_waiting", "failover_blocked", "files_lost",
+		servicevms.ConditionNoPrimary, servicevms.ConditionNotServing, "read_only", "commits_waiting", "failover_blocked",
+		"files_lost", "export_down",
 	}, c.Type)
 }
 

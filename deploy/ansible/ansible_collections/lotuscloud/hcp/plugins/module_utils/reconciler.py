@@ -274,7 +274,7 @@ class Reconciler(ABC):
         step.headers = {"If-Match": f'"{current["generation"]}"'}
         return [step] if step.body else []
 
-    def compare(self, path: str, body: Json, names: list[str]) -> bool:
+    def compare(self, path: str, body: Json, names: list[str], *, may_update: bool = False) -> bool:
         """Has the server compare values that it never returns, and reports whether an update should send them."""
         try:
             fields = self.client.request("POST", path + "/compare", body)["fields"]
@@ -284,6 +284,8 @@ class Reconciler(ABC):
             reason = "the server is too old for that" if error.reason == "no_route" else error.message
             fields = [{"name": name, "result": "unknown", "reason": reason} for name in names]
         for compared in fields:
+            if compared["result"] == "updatable" and not may_update:
+                compared.update(result="fixed", reason="to replace it, set update_secrets to on_change")
             if compared["result"] == "fixed":
                 self.module.warn(f"{compared['name']} differs, and is not applied: {compared['reason']}")
             elif compared["result"] == "unknown":

@@ -63,13 +63,12 @@ options:
     type: dict
   update_secrets:
     description:
-      - With C(on_change), HCP compares I(secrets) with the stored values, and the module sets them if they differ. It
-        warns of one that it cannot compare or change.
-      - With C(on_create), only a new resource gets them, which suits a value that each run generates anew. With
-        C(always), every run sets them and reports a change.
+      - With C(on_create), only a new resource gets I(secrets). The module warns if a stored value differs, which may have
+        been rotated on purpose.
+      - With C(on_change), it sets those that differ. With C(always), every run sets them and reports a change.
     type: str
     choices: [on_change, on_create, always]
-    default: on_change
+    default: on_create
 """
 
 EXAMPLES = """
@@ -130,7 +129,7 @@ ARGUMENT_SPEC = {
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
     "fields": {"type": "dict"},
     "secrets": {"type": "dict", "no_log": True},
-    "update_secrets": {"type": "str", "choices": ["on_change", "on_create", "always"], "default": "on_change"},
+    "update_secrets": {"type": "str", "choices": ["on_change", "on_create", "always"], "default": "on_create"},
 }
 
 
@@ -300,9 +299,10 @@ class Resource(Reconciler):
         return steps
 
     def are_secrets_due(self, path: str) -> bool:
-        if self.options["update_secrets"] == "on_change":
-            return self.compare(path, {"secrets": self.secrets}, list(self.secrets))
-        return bool(self.options["update_secrets"] == "always")
+        policy = self.options["update_secrets"]
+        if policy == "always":
+            return True
+        return self.compare(path, {"secrets": self.secrets}, list(self.secrets), may_update=policy == "on_change")
 
     def candidates(self, name: str) -> Candidates:
         return Candidates(self.client, self.project, self.writable[name]["names"])
