@@ -971,8 +971,6 @@ func GroupRules() []GroupRule { return hcp.GroupRules() }
 
 func HashAudit(text string) string { return hcp.HashAudit(text) }
 
-func HealthField(kind string) string { return hcp.HealthField(kind) }
-
 func Healths() []Health { return hcp.Healths() }
 
 func HoldsOf(f FlavorPin) map[Resource]int64 { return hcp.HoldsOf(f) }

@@ -2041,8 +2041,8 @@ type HTTPLoadBalancerReplace struct {
 type HTTPLoadBalancerReapply struct {
 	// Replace the routes, targets and policies that differ from HCP's, and remove those that HCP does not know.
 	Overwrite bool `json:"overwrite,omitempty"`
-	// The IDs of the certificates whose private keys overwrite may delete from the members, or all.
-	DropCertificates []string `json:"drop_certificates,omitempty"`
+	// The comma-separated IDs of the certificates whose private keys overwrite may delete from the members, or all.
+	DropCertificates string `json:"drop_certificates,omitempty"`
 }
 
 // HTTPLoadBalancerLogs is the result of the read logs of an HTTP load balancer.

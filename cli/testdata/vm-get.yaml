@@ -50,3 +50,5 @@ conditions:
   reason: no_room
   message: no cluster has room for this
   since: "2026-12-01T11:00:00Z"
+health: failing
+health_reason: job_failed

@@ -34,10 +34,11 @@ func TestPruneKeepsDeclaredVMsWhenNamesMislead(t *testing.T) {
 
 	// A Go program that calls Prune has no resolver, and may pass no labels.
 	docs, _ := manifest.Parse(file, text)
-	if deletes, _, err := manifest.Prune(t.Context(), manifest.Clients{Project: api.Project}, "demo", labels, docs); err != nil || len(deletes) > 0 {
+	clients := manifest.Clients{Project: api.Project}
+	if deletes, _, err := manifest.Prune(t.Context(), clients, "demo", labels, docs); err != nil || len(deletes) > 0 {
 		t.Errorf("Prune plans %d deletes (%v), want none", len(deletes), err)
 	}
-	if _, _, err := manifest.Prune(t.Context(), manifest.Clients{Project: api.Project}, "demo", nil, docs); !hcp.IsCode(err, hcp.CodeInvalidRequest) {
+	if _, _, err := manifest.Prune(t.Context(), clients, "demo", nil, docs); !hcp.IsCode(err, hcp.CodeInvalidRequest) {
 		t.Errorf("Prune without labels returns %v, want a refusal", err)
 	}
 
