@@ -33,7 +33,7 @@ func TestAManifestHasNestedFieldsAndSecrets(t *testing.T) {
 	n.omits(n.run(true, rotated, "apply -f - --update-secrets", `password: \(sensitive value\)`), secret)
 	n.ok("datastore connection orders", secret+"-2")
 
-	changed := strings.Replace(ordersManifest, "10.0.0.0/8", "10.1.0.0/16", 1)
+	changed := strings.Replace(rotated, "10.0.0.0/8", "10.1.0.0/16", 1)
 	n.omits(n.run(true, changed, "apply -f -", `{"cidrs":\["10.0.0.0/8"\]}.*{"cidrs":\["10.1.0.0/16"\]}`), secret)
 	n.run(true, changed, "diff -f - --detailed-exitcode")
 

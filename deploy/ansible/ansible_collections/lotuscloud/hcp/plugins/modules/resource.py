@@ -63,8 +63,8 @@ options:
     type: dict
   update_secrets:
     description:
-      - With C(on_create), only a new resource gets I(secrets). The module warns if a stored value differs, which may have
-        been rotated on purpose.
+      - With C(on_create), only a new resource gets I(secrets). The module warns if a stored value differs, which may
+        have been rotated on purpose.
       - With C(on_change), it sets those that differ. With C(always), every run sets them and reports a change.
     type: str
     choices: [on_change, on_create, always]
