@@ -92,11 +92,12 @@ func (d *Driver) RemoveNIC(ctx context.Context, tok drivers.Token, ref hcp.Provi
 		if err := m.changeDevice(ctx, device, golibvirt.DomainDeviceModifyLive, detach); err != nil {
 			return drivers.Task{}, err
 		}
-		// libvirt waits five seconds for the guest, and then reports success in any case.
-		if now, err := m.definition(ctx, liveXML); err != nil {
+		err := d.awaitRelease(ctx, func() (bool, error) {
+			now, err := m.definition(ctx, liveXML)
+			return err == nil && nicWith(now.Devices, nic.MAC) != nil, err
+		})
+		if err != nil {
 			return drivers.Task{}, err
-		} else if nicWith(now.Devices, nic.MAC) != nil {
-			return drivers.Task{}, notStopped()
 		}
 	}
 	if err := d.freeNIC(ctx, m, nic); err != nil {

@@ -277,11 +277,13 @@ func (d *Driver) DetachVolume(ctx context.Context, tok drivers.Token, ref hcp.Pr
 		if err := m.changeDevice(ctx, diskDevice(inLive), golibvirt.DomainDeviceModifyLive, (*golibvirt.Libvirt).DomainDetachDeviceFlags); err != nil {
 			return drivers.Task{}, err
 		}
-		// libvirt has waited five seconds for the guest, and says yes in any case
-		if now, err := plugged(ctx, m.place); err != nil {
-			return drivers.Task{}, fail(err, opChange)
-		} else if _, still, _ := holds(ctx, now, tok.VM, name); still {
-			return drivers.Task{}, notStopped()
+		err := d.awaitRelease(ctx, func() (bool, error) {
+			now, err := plugged(ctx, m.place)
+			_, isPlugged, _ := holds(ctx, now, tok.VM, name)
+			return isPlugged, fail(err, opChange)
+		})
+		if err != nil {
+			return drivers.Task{}, err
 		}
 	}
 	if isDefined {
