@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -19,7 +20,14 @@ func attachAndGrow(ctx context.Context, in saga.Input) saga.Result {
 	isSmaller := func(v drivers.Volume) bool {
 		return v.Name == string(in.Job.Params.Volume) && v.SizeGiB < in.Job.Params.VolumeGiB
 	}
-	if res.Outcome != saga.Done || !slices.ContainsFunc(res.Change.Volumes.Seen, isSmaller) {
+	switch {
+	case res.Outcome != saga.Done:
+		return res
+	case !slices.ContainsFunc(res.Change.Volumes.Seen, isSmaller):
+		res.Note = cmp.Or(res.Note, in.Step.Note)
+		return res
+	case res.Note == drivers.NoteAlreadyThere && in.Step.Note == "": // takeBackAttach needs the note if the grow fails.
+		res.Outcome = saga.Journal
 		return res
 	}
 	if grown := growVolume(ctx, in); grown.Outcome != saga.Failed || grown.Err.Code != hcp.CodeNoCapacity {
@@ -27,6 +35,14 @@ func attachAndGrow(ctx context.Context, in saga.Input) saga.Result {
 	}
 	res.Note = noteNotGrown
 	return res
+}
+
+// takeBackAttach leaves a volume alone that was attached before the job began, because the guest may be using it.
+func takeBackAttach(ctx context.Context, in saga.Input) saga.Result {
+	if in.Step.Note == drivers.NoteAlreadyThere {
+		return saga.Finish("")
+	}
+	return detachVolume(ctx, in)
 }
 
 // detachOrConfirm cannot change what a deleted VM left on the hypervisor. It then only confirms that the volume is free.

@@ -21,7 +21,7 @@ func volumeJobs() []saga.Definition {
 			{Name: "attach", Do: attachIfAsked, Undo: detachVolume, Cancellable: true},
 		}},
 		{Kind: hcp.JobAttachVolume, Steps: []saga.Step{
-			{Name: "attach", Do: attachAndGrow, Undo: detachVolume, Cancellable: true},
+			{Name: "attach", Do: attachAndGrow, Undo: takeBackAttach, Cancellable: true},
 		}},
 		{Kind: hcp.JobDetachVolume, Steps: []saga.Step{
 			{Name: "detach", Do: detachOrConfirm, Cancellable: true},

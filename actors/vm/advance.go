@@ -52,7 +52,8 @@ func (t *turn) apply(job *hcp.Job, r *saga.StepResult, isUndo bool) {
 		t.noteObservation(*o)
 		t.isSeenUnderHA = o.HAManaged
 	}
-	if r.Note == hcp.NoteUnconfirmed { // The step may go on with a provider task, and then syncs no more.
+	// A step that goes on may not be able to find out again what it has noted, as when it follows a provider task.
+	if r.Note == hcp.NoteUnconfirmed || r.Note != "" && r.Outcome == saga.Journal {
 		job.Steps[r.Index].Note = r.Note
 	}
 	if r.Trail != "" {
