@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -12,9 +13,11 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services"
 	"github.com/lotuscloud/hcp/internal/services/databases"
+	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 )
 
@@ -124,6 +127,34 @@ func TestWhatFollowsADeletedVMIsFailing(t *testing.T) {
 			l.ok("DELETE", p.targets["vm"].path, nil)
 			l.expect(l.healthOf(r.path).Reason == reason, "without its VM, the %s is %+v", name, l.healthOf(r.path))
 		}
+	}) {
+		t.Error(finding)
+	}
+}
+
+// A VM was ok although the network provider had lost its port.
+func TestAVMWhosePortsDifferIsDegraded(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, suiteKinds)
+	for _, finding := range l.collect(func() {
+		p := l.newProject()
+		vm := p.target("vm", "web")
+		provider, _, err := backend.Find(t.Context(), l.plane.store, network.Service)
+		l.must(err)
+		// The leader stores its own findings only when they change, which it may do once more after the create.
+		showsEverywhere := func(differing ...string) bool {
+			found := func(netsync.Differences) netsync.Differences { return netsync.Differences{Objects: differing} }
+			if netsync.UpdateRecord(t.Context(), l.plane.store, "provider_differences", provider.ID, found) != nil {
+				return false
+			}
+			list := path.Dir(vm.path)
+			return !slices.ContainsFunc([]string{vm.path, list, list + "?filter=health%3Ddegraded", "/v1/ops/system/unhealthy"},
+				func(at string) bool {
+					return strings.Contains(l.ok("GET", at, nil).text, `"not_applied"`) != (len(differing) > 0)
+				})
+		}
+		l.await("the VM is degraded", func() bool { return showsEverywhere(vm.id) })
+		l.await("the VM is ok again", func() bool { return showsEverywhere() })
 	}) {
 		t.Error(finding)
 	}

@@ -186,13 +186,3 @@ func HealthFields(name string) []filter.Field {
 func TestsHealth(t filter.Test) bool {
 	return t.Field == "health" || t.Field == "overall_health" || t.Field == "health_reason"
 }
-
-// FirewallConditions returns those that a VM with a hypervisor's firewall has besides its stored ones.
-func (s *Server) FirewallConditions(ctx context.Context, vm hcp.VMID) ([]hcp.Condition, error) {
-	for _, area := range s.Areas {
-		if area.FirewallConditions != nil {
-			return area.FirewallConditions(ctx, vm)
-		}
-	}
-	return nil, nil
-}

@@ -5,6 +5,7 @@ package health
 import (
 	"context"
 
+	"github.com/lotuscloud/hcp/api/internal/vmviews"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
@@ -60,6 +61,7 @@ func survey(ctx context.Context, s *rest.Server, visit func(patient)) error {
 }
 
 func surveyVMs(ctx context.Context, s *rest.Server, visit func(patient)) error {
+	examiner := rest.VMExaminer{Server: s}
 	for f := (persistence.VMFilter{Page: persistence.Page{Limit: persistence.MaxLimit}}); ; {
 		rows, err := s.Store.ListVMs(ctx, f)
 		if err != nil {
@@ -67,13 +69,11 @@ func surveyVMs(ctx context.Context, s *rest.Server, visit func(patient)) error {
 		}
 		for _, k := range rows {
 			v := k.View()
-			if k.VM.HasFirewall() {
-				conditions, err := s.FirewallConditions(ctx, v.ID)
-				if err != nil {
-					return err
-				}
-				v.AddConditions(conditions...)
+			conditions, err := examiner.Conditions(ctx, v.ID, vmviews.WiringOf(&k.VM))
+			if err != nil {
+				return err
 			}
+			v.AddConditions(conditions...)
 			subject := journal.Subject{ID: string(v.ID), LRN: v.LRN, Org: k.VM.Org, Project: v.Project, Owner: v.Owner, Labels: v.Labels}
 			visit(patient{subject, v.Assessment(), kind.VM, v.Name, v.Parent, v.Conditions})
 		}

@@ -1,6 +1,7 @@
 package vms
 
 import (
+	"github.com/lotuscloud/hcp/api/internal/vmviews"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/filter"
 	"github.com/lotuscloud/hcp/internal/rest"
@@ -14,12 +15,9 @@ type shownVM struct {
 }
 
 // show adds what other records say about a VM to its view.
-func (f floatingIPs) show(c *rest.Call, k hcp.Known) (shownVM, error) {
+func (f floatingIPs) show(c *rest.Call, examiner *rest.VMExaminer, k hcp.Known) (shownVM, error) {
 	view := f.view(k)
-	if !k.VM.HasFirewall() {
-		return shownVM{k, view}, nil
-	}
-	conditions, err := c.Server.FirewallConditions(c.Ctx, k.VM.ID)
+	conditions, err := examiner.Conditions(c.Ctx, k.VM.ID, vmviews.WiringOf(&k.VM))
 	view.AddConditions(conditions...)
 	return shownVM{k, view}, err
 }
@@ -30,7 +28,7 @@ func showOne(c *rest.Call, k hcp.Known) (shownVM, error) {
 	if err != nil {
 		return shownVM{}, err
 	}
-	return public.show(c, k)
+	return public.show(c, &rest.VMExaminer{Server: c.Server}, k)
 }
 
 // splitHealth takes the tests of health out of a filter, because the store cannot apply them.
@@ -44,7 +42,7 @@ func splitHealth(f *persistence.VMFilter) (health filter.Expr, _ error) {
 
 // listShown fills a page with the VMs whose health passes a test, which may be nil.
 func listShown(c *rest.Call, f persistence.VMFilter, health filter.Expr) (page []shownVM, _ error) {
-	limit := f.Page.Limit
+	limit, examiner := f.Page.Limit, rest.VMExaminer{Server: c.Server}
 	if health != nil {
 		f.Page.Limit = persistence.MaxLimit
 	}
@@ -58,7 +56,7 @@ func listShown(c *rest.Call, f persistence.VMFilter, health filter.Expr) (page [
 			return nil, err
 		}
 		for _, k := range rows {
-			vm, err := public.show(c, k)
+			vm, err := public.show(c, &examiner, k)
 			if err != nil {
 				return nil, err
 			}

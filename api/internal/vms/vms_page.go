@@ -41,11 +41,11 @@ func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter str
 	digests := append(make([]byte, 0, len(envelope)+8*len(rows)), envelope...)
 	items, comma := bytes.IndexByte(envelope, ']'), []byte(",")
 	parts := append(make([][]byte, 0, 2*len(rows)+2), envelope[:items])
-	public := floatingIPs{}
+	public, examiner := floatingIPs{}, rest.VMExaminer{Server: c.Server}
 	for i, row := range rows {
 		view, err := s.vmViews.View(row, store.DecodeVM)
-		if err == nil && view.HasFirewall {
-			view, err = withFirewallConditions(c, view, row, store)
+		if err == nil && view.Wiring != (rest.Wiring{}) {
+			view, err = withConditions(c, &examiner, view, row, store)
 		}
 		if err == nil && view.IsOnSubnet {
 			err = public.read(c, f.Project)
@@ -65,10 +65,10 @@ func (s *handlers) cachedVMPage(c *rest.Call, f persistence.VMFilter, filter str
 	return c.Conditional(rest.Answer{Stream: func() error { return c.SendJoined(parts) }}, sum[:]), nil
 }
 
-// withFirewallConditions returns the cached view unless the VM's firewall has a fault.
-func withFirewallConditions(c *rest.Call, view *vmviews.View, row persistence.StoredVM, store persistence.StoredVMs,
+// withConditions returns the cached view unless the VM's firewall or its ports have a fault.
+func withConditions(c *rest.Call, examiner *rest.VMExaminer, view *vmviews.View, row persistence.StoredVM, store persistence.StoredVMs,
 ) (*vmviews.View, error) {
-	conditions, err := c.Server.FirewallConditions(c.Ctx, row.ID)
+	conditions, err := examiner.Conditions(c.Ctx, row.ID, view.Wiring)
 	if err != nil || len(conditions) == 0 {
 		return view, err
 	}

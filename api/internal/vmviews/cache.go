@@ -11,6 +11,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/text/fastjson"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -27,10 +28,8 @@ type View struct {
 	JSON []byte
 	// Digest is a checksum of JSON. It only has to reveal that a list has changed.
 	Digest uint64
-	// IsOnSubnet is set if the VM can have floating IPs, which are not in its row.
-	IsOnSubnet bool
-	// HasFirewall is set if the VM can have conditions that are not in its row.
-	HasFirewall bool
+	// Wiring says whether the VM can have floating IPs and conditions that are not in its row.
+	rest.Wiring
 
 	source persistence.StoredVM
 }
@@ -42,7 +41,7 @@ func (v *View) WithFloatingIPs(addresses []string) *View {
 	}
 	list, _ := json.Marshal(addresses) // Strings always encode.
 	encoded := slices.Concat(v.JSON[:len(v.JSON)-1], []byte(`,"floating_ips":`), list, []byte("}"))
-	return &View{JSON: encoded, Digest: xxhash.Sum64(encoded), IsOnSubnet: true}
+	return &View{JSON: encoded, Digest: xxhash.Sum64(encoded), Wiring: v.Wiring}
 }
 
 // IsOnSubnet reports whether a VM has an address on a subnet.
@@ -86,7 +85,7 @@ func Encode(known hcp.Known, conditions ...hcp.Condition) (*View, error) {
 	view := known.View()
 	view.AddConditions(conditions...)
 	encoded, err := fastjson.Marshal(&view)
-	return &View{JSON: encoded, Digest: xxhash.Sum64(encoded), IsOnSubnet: IsOnSubnet(&known.VM), HasFirewall: known.VM.HasFirewall()}, err
+	return &View{JSON: encoded, Digest: xxhash.Sum64(encoded), Wiring: WiringOf(&known.VM)}, err
 }
 
 // add evicts at random. With LRU eviction, a client that pages through more VMs than fit would never get a hit.
@@ -108,4 +107,9 @@ func (c *Cache) add(view *View) {
 		c.bytes -= victim.size()
 		delete(c.views, id)
 	}
+}
+
+// WiringOf returns the wiring of a VM.
+func WiringOf(vm *hcp.VM) rest.Wiring {
+	return rest.Wiring{HasFirewall: vm.HasFirewall(), IsOnSubnet: IsOnSubnet(vm)}
 }

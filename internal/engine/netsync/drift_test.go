@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/networking/network"
 	"github.com/lotuscloud/hcp/persistence"
@@ -186,4 +187,24 @@ func TestAScanReadsVMsByThePageAndYieldsBetweenPages(t *testing.T) {
 	if pages := w.reads.Calls("ListVMs") - pagesBefore; pages != 2 || single() != singleBefore {
 		t.Errorf("the scan read %d pages and %d single rows, want 2 and 0", pages, single()-singleBefore)
 	}
+}
+
+func TestAVMWhosePortsCannotBeRepairedHasACondition(t *testing.T) {
+	w := newWorld(t)
+	vm := string(w.addVM().ID)
+	expect := func(when, condition string) {
+		t.Helper()
+		found, err := netsync.Diagnose(t.Context(), w.Store, "subnet")
+		w.check(err)
+		w.expect("the condition "+when, found[vm].Type, condition)
+	}
+	lift := w.freeze(hcp.Freeze{Scope: hcp.FreezeProject, Target: string(w.Project.ID)})
+	w.pass(driftInterval)
+	expect("at first", "")
+	w.tamper(vm, nil)
+	w.pass(driftInterval)
+	expect("without its port", netsync.ConditionNotApplied)
+	lift()
+	w.follow()
+	expect("after the repair", "")
 }

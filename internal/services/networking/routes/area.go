@@ -43,6 +43,7 @@ func Area(server *rest.Server) rest.Area {
 			return networking.FloatingIPsByVM(ctx, netsync.Reader{Store: s.Store}, project)
 		},
 		FirewallConditions: s.firewallConditions,
+		PortConditions:     s.portConditions,
 		Checks: []rest.Check{
 			{Rank: rest.RankProvider, Find: firewallTrouble},
 			{Rank: rest.RankProvider, Find: providerTrouble},
