@@ -90,3 +90,18 @@ func repaired(p *Pool, f facts) (stages string) {
 	}
 	return fmt.Sprint(stages, "+", missing)
 }
+
+func TestAPoolWithoutAReadyNodeIsFailing(t *testing.T) {
+	for nodes, want := range map[string]hcp.Health{
+		"ok ok": hcp.HealthOK, "ok down": hcp.HealthDegraded, "down down": hcp.HealthFailing, "": hcp.HealthOK,
+	} {
+		p, f := poolOf(nodes)
+		p.Status.Size = len(strings.Fields(nodes))
+		p.Status.describe(f, true)
+		var found kind.Finding
+		diagnosePool(p, f, &found)
+		if got := (hcp.Assessment{Health: hcp.HealthOK}).With(found.Conditions...); got.Health != want {
+			t.Errorf("with the nodes %q, the pool is %+v, want %s", nodes, got, want)
+		}
+	}
+}

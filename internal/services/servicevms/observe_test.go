@@ -136,3 +136,14 @@ func TestAFailingReplacementLetsTheVolumesGrow(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAFullPrimaryMakesAGroupFail(t *testing.T) {
+	for member, want := range []hcp.Health{hcp.HealthFailing, hcp.HealthDegraded} {
+		v, state := healthyGroup(time.Unix(100, 0))
+		v.Members[member].Conditions = []protocol.Condition{{Type: "read_only", Reason: "volume_full"}}
+		v.assess()
+		if got := (hcp.Assessment{}).With(v.diagnose(Spec{}, state).Conditions...); got.Health != want {
+			t.Errorf("with member %d full, the group is %+v, want %s", member, got, want)
+		}
+	}
+}

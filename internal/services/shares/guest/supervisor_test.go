@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/agent"
 	"github.com/lotuscloud/hcp/internal/services/shares/nfs"
@@ -198,6 +199,9 @@ func TestAGatewayReportsAFullPoolAndUnreachableOSDs(t *testing.T) {
 	expect("without clients", 5*time.Minute, serving, "")
 	s.isFull = true
 	expect("on a full pool", 5*time.Minute, serving, "writes_stalled")
+	if health := (hcp.Condition{Type: g.observe().Conditions[0].Type}).Health(); health != hcp.HealthFailing {
+		t.Errorf("a share that takes no writes is %s", health)
+	}
 	s.isFull = false
 	expect("once it has space", renewIdleEvery+time.Second, serving, "")
 	g.ledgerErr = context.DeadlineExceeded
