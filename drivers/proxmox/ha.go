@@ -71,7 +71,13 @@ func (d *Driver) takeoverBlockers(ctx context.Context, m *machine, node resource
 	if err := d.api.get(ctx, m.path("migrate"), url.Values{"target": {host}}, &p); err != nil {
 		return nil, fail(err, opRead)
 	}
-	found := p.targetBlockers(host)
+	target := p.NotAllowed[host]
+	rules, err := d.recoveryBlockers(ctx, m, host, target.HARules)
+	if err != nil {
+		return nil, err
+	}
+	target.HARules = rules
+	found := target.describe(host)
 	for _, check := range []func(context.Context, *machine, string, []resource) ([]string, error){d.storageBlockers, d.bridgeBlockers} {
 		more, err := check(ctx, m, host, list)
 		if err != nil {

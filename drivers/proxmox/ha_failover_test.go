@@ -31,7 +31,9 @@ func TestHANeedsANodeThatCanStartTheVM(t *testing.T) {
 
 	l.peer.AddBridge("pve2", "vmbr7")
 	l.setHA(vm, ref, true)
-	l.peer.PinHA(vmid(t, ref))
+	l.peer.PinHA(vmid(t, ref), false)
+	ok(t, l.CheckHA(t.Context(), vm, ref))
+	l.peer.PinHA(vmid(t, ref), true)
 	l.expectCause(l.CheckHA(t.Context(), vm, ref), "an HA node-affinity rule keeps the VM off node pve2")
 }
 

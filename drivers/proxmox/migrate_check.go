@@ -20,17 +20,18 @@ func cannotMigrate(why error) error {
 
 // precondition is the response of GET migrate. It lists the local disks without saying whether they can move.
 type precondition struct {
-	Running        word        `json:"running"`
-	LocalResources []string    `json:"local_resources"`
-	Mapped         []string    `json:"mapped-resources"`
-	LocalDisks     []localDisk `json:"local_disks"`
-	NotAllowed     map[string]struct {
-		Storages []string `json:"unavailable_storages"`
-		Devices  []string `json:"unavailable-resources"`
-		HARules  []struct {
-			Cause string `json:"cause"`
-		} `json:"blocking-ha-resources"`
-	} `json:"not_allowed_nodes"`
+	Running        word                  `json:"running"`
+	LocalResources []string              `json:"local_resources"`
+	Mapped         []string              `json:"mapped-resources"`
+	LocalDisks     []localDisk           `json:"local_disks"`
+	NotAllowed     map[string]objections `json:"not_allowed_nodes"`
+}
+
+// objections say why a VM cannot migrate to a node.
+type objections struct {
+	Storages []string    `json:"unavailable_storages"`
+	Devices  []string    `json:"unavailable-resources"`
+	HARules  []haBlocker `json:"blocking-ha-resources"`
 }
 
 // CheckMigration applies the rules that Proxmox would apply only in the migration task.
@@ -105,16 +106,15 @@ func (p precondition) blockers(host string) (found []string) {
 			add("the mapped device %s can migrate only while the VM is stopped", device)
 		}
 	}
-	return append(found, p.targetBlockers(host)...)
+	return append(found, p.NotAllowed[host].describe(host)...)
 }
 
-// targetBlockers names what the host lacks, and the HA rules that exclude it.
-func (p precondition) targetBlockers(host string) (found []string) {
-	target := p.NotAllowed[host]
-	if missing := slices.Concat(target.Storages, target.Devices); len(missing) > 0 {
+// describe names what the host lacks, and the HA rules that exclude it.
+func (o objections) describe(host string) (found []string) {
+	if missing := slices.Concat(o.Storages, o.Devices); len(missing) > 0 {
 		found = append(found, fmt.Sprintf("node %s does not have %s", host, joinNames(missing)))
 	}
-	for _, rule := range target.HARules {
+	for _, rule := range o.HARules {
 		found = append(found, fmt.Sprintf("an HA %s rule keeps the VM off node %s", rule.Cause, host))
 	}
 	return found

@@ -116,11 +116,25 @@ func listHA(c *call) (any, error) {
 	return list, nil
 }
 
-// PinHA adds a strict node-affinity rule that keeps a VM on its node.
-func (s *Server) PinHA(vmid int) {
+// PinHA adds a node-affinity rule for the node that a VM is on. With the default failback, it blocks every migration,
+// even if it is not strict.
+func (s *Server) PinHA(vmid int, isStrict bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.machines[vmid].haNode = s.machines[vmid].node
+	m := s.machines[vmid]
+	m.haNode, m.isHANodeStrict = m.node, isStrict
+}
+
+func listHARules(c *call) (any, error) {
+	list := []map[string]any{}
+	for _, id := range sortedKeys(c.machines) {
+		m, sid := c.machines[id], "vm:"+itoa(id)
+		if m.haNode != "" && cmp.Or(c.args["resource"], sid) == sid && c.args["type"] != "resource-affinity" {
+			list = append(list, map[string]any{"rule": "pin-" + itoa(id), "type": "node-affinity", "affinity": "positive",
+				"resources": sid, "nodes": m.haNode, "strict": bit(m.isHANodeStrict)})
+		}
+	}
+	return list, nil
 }
 
 // RecoverHA does what the HA manager does once it has fenced a VM's node. It does not check the target first, so it may

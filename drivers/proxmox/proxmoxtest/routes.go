@@ -28,6 +28,7 @@ func routes() map[string]handler {
 		"POST /access/roles":                                          addRole,
 		"POST /pools":                                                 addPool,
 		"GET /cluster/ha/resources":                                   listHA,
+		"GET /cluster/ha/rules":                                       listHARules,
 		"GET /cluster/ha/resources/{sid}":                             readHA,
 		"PUT /cluster/ha/resources/{sid}":                             updateHA,
 		"DELETE /cluster/ha/resources/{sid}":                          deleteHA,

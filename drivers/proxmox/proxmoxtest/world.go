@@ -135,8 +135,9 @@ type machine struct {
 	pool                   string
 	failsToSave            bool   // A suspend to disk fails.
 	hasHAError             bool   // The HA manager has given up on it.
-	haNode                 string // The only node of a strict node-affinity rule.
-	haHolds                bool   // The HA manager leaves migration requests in its queue.
+	haNode                 string // The only node of a node-affinity rule.
+	isHANodeStrict         bool
+	haHolds                bool // The HA manager leaves migration requests in its queue.
 	isHA                   bool
 	haResource             map[string]string // as it was set through the API; nil has the defaults
 	made                   time.Time
