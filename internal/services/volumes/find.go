@@ -96,9 +96,11 @@ func (f Found) View() (v hcp.VolumeView) {
 	return v
 }
 
-// Shown returns the volume as a 202 response has it.
+// Shown returns the volume as a 202 response has it. That has no health, which also depends on its cluster.
 func (f Found) Shown() *hcp.ShownResource {
-	view, _ := json.Marshal(f.View()) // Strings, numbers and times always encode.
+	v := f.View()
+	v.Health, v.HealthReason, v.HealthMessage = "", "", ""
+	view, _ := json.Marshal(v) // Strings, numbers and times always encode.
 	return &hcp.ShownResource{ID: string(f.ID), View: view}
 }
 
