@@ -19,9 +19,7 @@ func (d *Driver) awaitRelease(ctx context.Context, isPlugged func() (bool, error
 		if is, err := isPlugged(); err != nil || !is {
 			return err
 		}
-		select {
-		case <-time.After(releasePoll):
-		case <-patience.Done():
+		if pause(patience, releasePoll) != nil {
 			return notStopped()
 		}
 	}
