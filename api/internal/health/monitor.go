@@ -16,8 +16,7 @@ import (
 )
 
 const (
-	// A survey is followed by a pause of restFactor times its duration, within these limits. That bounds its share of a core.
-	restFactor, minPause, maxPause = 200, 10 * time.Second, 2 * time.Minute
+	pausePerResource, minPause, maxPause = 10 * time.Millisecond, 10 * time.Second, 2 * time.Minute
 	// currentFor is how long the metrics show the counts of a survey.
 	currentFor = 2 * maxPause
 	// changesPerCommit keeps a wide outage from delaying other commits.
@@ -55,8 +54,7 @@ func NewMonitor(s *rest.Server) *Monitor { return &Monitor{server: s} }
 // Step makes a survey if one is due, and emits an event for each health that differs from the last announced one.
 func (m *Monitor) Step(ctx context.Context) (hasChanges bool, _ error) {
 	s := m.server
-	began := s.Clock.Mono()
-	if last := m.last.Load(); last != nil && began < last.next {
+	if last := m.last.Load(); last != nil && s.Clock.Mono() < last.next {
 		return false, nil
 	}
 	records, err := s.Store.ListRecords(ctx, recordAnnounced, "")
@@ -73,7 +71,9 @@ func (m *Monitor) Step(ctx context.Context) (hasChanges bool, _ error) {
 	}
 	counts := map[series]int{}
 	var changes []change
+	surveyed := 0
 	err = survey(ctx, s, func(p patient) {
+		surveyed++
 		if p.isUnhealthy() {
 			counts[series{p.kind, announcement{p.Health, p.Reason}}]++
 		}
@@ -86,7 +86,7 @@ func (m *Monitor) Step(ctx context.Context) (hasChanges bool, _ error) {
 		return false, err
 	}
 	ended := s.Clock.Mono()
-	m.last.Store(&census{counts, ended, ended + min(max(restFactor*(ended-began), minPause), maxPause)})
+	m.last.Store(&census{counts, ended, ended + pauseAfter(surveyed)})
 	for _, r := range unseen { // Their resources have been deleted.
 		changes = append(changes, change{record: persistence.RecordChange{Record: r, Delete: true}})
 	}
@@ -96,6 +96,12 @@ func (m *Monitor) Step(ctx context.Context) (hasChanges bool, _ error) {
 		}
 	}
 	return len(changes) > 0, nil
+}
+
+// pauseAfter bounds the surveys' share of a core. It ignores how long one has taken, because a stall of the host or the store
+// would then delay the events just when they are needed.
+func pauseAfter(resources int) time.Duration {
+	return min(max(time.Duration(resources)*pausePerResource, minPause), maxPause)
 }
 
 // change is that of one record. It has an event unless the resource is gone.
