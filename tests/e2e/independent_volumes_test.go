@@ -29,7 +29,7 @@ type volumeUser struct {
 func (u volumeUser) does(r harness.Response) string {
 	u.t.Helper()
 	a := harness.Accepted(u.t, r)
-	u.Succeeds(u.t, a.JobID, 2*time.Minute)
+	u.Succeeds(u.t, a.JobID, 10*time.Minute) // A backup reads gigabytes, while other suites take most of the CPU.
 	return string(a.ResourceID)
 }
 
