@@ -52,6 +52,8 @@ type message struct {
 	body string
 	// permit, if set, is asked right before the first byte. Its error is returned unchanged.
 	permit func() error
+	// continuesHandshake keeps the message off a new connection, where the host would count it as a failed login.
+	continuesHandshake bool
 	// delivered is true if the host may have acted on the message.
 	delivered bool
 }
@@ -150,7 +152,15 @@ func notOffered(r response, scheme string) error {
 // roundTrip sends one HTTP request. It follows no redirect.
 func (c *conn) roundTrip(ctx context.Context, m *message, authorization string) (response, error) {
 	var reused atomic.Bool
-	passage := &line.Passage{Ask: m.permit}
+	passage := &line.Passage{Ask: func() error {
+		switch {
+		case m.continuesHandshake && !reused.Load():
+			return failure(Unreachable, errHandshakeCut)
+		case m.permit != nil:
+			return m.permit()
+		}
+		return nil
+	}}
 	ctx = httptrace.WithClientTrace(passage.Follow(ctx), &httptrace.ClientTrace{
 		GotConn: func(info httptrace.GotConnInfo) { reused.Store(info.Reused) },
 	})

@@ -17,6 +17,12 @@ import (
 	"github.com/Azure/go-ntlmssp"
 )
 
+// maxHandshakes allows for a connection that ends in the middle of one. net/http closes it if the node is so busy that the
+// end of a write is noticed more than 50 ms after the response.
+const maxHandshakes = 3
+
+var errHandshakeCut = errors.New("the connection was closed during the NTLM handshake")
+
 func (c *conn) postNTLM(ctx context.Context, m *message) (response, error) {
 	if c.loggedIn {
 		// A 401 here means only that the connection is new.
@@ -25,18 +31,29 @@ func (c *conn) postNTLM(ctx context.Context, m *message) (response, error) {
 			return r, err
 		}
 	}
+	for handshakes := 1; ; handshakes++ {
+		if r, err := c.handshake(ctx, m); !errors.Is(err, errHandshakeCut) || handshakes == maxHandshakes {
+			return r, err
+		}
+	}
+}
+
+// handshake authenticates the connection with the request that carries the message. After errHandshakeCut, the host has
+// not acted on that message.
+func (c *conn) handshake(ctx context.Context, m *message) (r response, _ error) {
 	token, err := c.negotiate(ctx)
 	if err != nil {
 		return response{}, err
 	}
-	var r response
+	m.continuesHandshake = true
+	defer func() { m.continuesHandshake = false }()
 	err = c.login(ctx, func(ctx context.Context) error {
 		r, err = c.roundTrip(ctx, m, negotiateHeader(token))
 		switch {
 		case err != nil || r.status != http.StatusUnauthorized:
 			return err
 		case !r.reused:
-			return failure(Unreachable, errors.New("the host closed the connection during the NTLM handshake"))
+			return failure(Unreachable, errHandshakeCut)
 		}
 		return responseError(r)
 	})

@@ -44,6 +44,10 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request, c *conn) (
 	case bytes.HasPrefix(token, []byte(ntlmSignature+"\x01\x00\x00\x00")) && len(token) >= 16:
 		c.ntlmUser, c.challenge = "", ntlmChallenge(token)
 		w.Header().Set("WWW-Authenticate", "Negotiate "+base64.StdEncoding.EncodeToString(c.challenge))
+		if cfg.CutHandshakes > 0 {
+			s.locked(func() { s.cfg.CutHandshakes-- })
+			w.Header().Set("Connection", "close")
+		}
 		return "", false
 	case bytes.HasPrefix(token, []byte(ntlmSignature+"\x03\x00\x00\x00")):
 		c.ntlmUser = ""

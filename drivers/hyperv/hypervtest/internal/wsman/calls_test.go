@@ -36,6 +36,21 @@ func TestConcurrentCallsShareFourShellsAndCloseDeletesThem(t *testing.T) {
 	})
 }
 
+// On a busy node, net/http closed the connection after the challenge, and the host counted as unreachable.
+func TestAnNTLMHandshakeThatIsCutIsRepeatedWithoutAFailedLogin(t *testing.T) {
+	for cuts, succeeds := range map[int]bool{2: true, 100: false} {
+		h, c := start(t, wsman.Config{CutHandshakes: cuts})
+		if err := echo(t.Context(), c, true, "text"); !succeeds {
+			wantFailure(t, err, winrs.Unreachable, false)
+		} else if err != nil {
+			t.Error(err)
+		}
+		if s := h.Stats(); s.FailedLogins != 0 {
+			t.Errorf("after %d cuts, the stats are %+v", cuts, s)
+		}
+	}
+}
+
 // WinRb 41: a script of more than 3,000 characters exceeded the limit of the command line.
 func TestLargeScriptsParametersAndResults(t *testing.T) {
 	_, c := start(t, wsman.Config{})

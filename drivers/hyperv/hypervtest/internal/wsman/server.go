@@ -45,6 +45,8 @@ type Config struct {
 	NoBasic bool
 	// RequireChannelBinding is CbtHardeningLevel Strict for NTLM. A wrong binding always fails.
 	RequireChannelBinding bool
+	// CutHandshakes is how many connections are closed right after their NTLM challenge.
+	CutHandshakes int
 	// CA signs the certificate, which is for the listening address and localhost.
 	// It defaults to a new one.
 	CA *CA
