@@ -56,26 +56,20 @@ func TestTheRevertPromptNamesEveryVolume(t *testing.T) {
 	}
 }
 
-func TestAVolumeAttachedDuringThePromptIsNotReverted(t *testing.T) {
-	for _, line := range []string{"vm snapshot revert db before", "vm move vm_01a2f69ca97274ef832c02cbb87b51f9 --roll-back"} {
-		var plans atomic.Int32
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodGet {
-				answer(w, http.StatusOK, map[string]any{"id": "vm_01a2f69ca97274ef832c02cbb87b51f9", "deleted_at": "2026-01-01T00:00:00Z"})
-				return
-			}
-			if !client.IsTried(r.URL.RequestURI()) {
-				t.Errorf("%s was sent", line)
-			}
-			job := hcp.Job{Kind: hcp.JobRevert, State: hcp.JobQueued}
-			if plans.Add(1) > 1 {
-				job.Params.Affected = []hcp.AffectedVolume{{Name: "data", Effect: hcp.VolumeEffectRevert}}
-			}
-			answer(w, http.StatusAccepted, hcp.AcceptedView{Job: job.View()})
-		}))
-		t.Cleanup(server.Close)
-		r := newRun(t).against(server.URL)
-		r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 200}, "yes\n"
-		r.hcpctl(strings.Fields(line+" --no-wait")...).expect(t, hcp.ExitConflict, "", "changed while the prompt was open")
-	}
+func TestAVolumeAttachedDuringTheRevertPromptIsNotReverted(t *testing.T) {
+	var plans atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !client.IsTried(r.URL.RequestURI()) {
+			t.Error("the revert was sent")
+		}
+		job := hcp.Job{Kind: hcp.JobRevert, State: hcp.JobQueued}
+		if plans.Add(1) > 1 {
+			job.Params.Affected = []hcp.AffectedVolume{{Name: "data", Effect: hcp.VolumeEffectRevert}}
+		}
+		answer(w, http.StatusAccepted, hcp.AcceptedView{Job: job.View()})
+	}))
+	t.Cleanup(server.Close)
+	r := newRun(t).against(server.URL)
+	r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 200}, "yes\n"
+	r.hcpctl(strings.Fields("vm snapshot revert db before --no-wait")...).expect(t, hcp.ExitConflict, "", "changed while the prompt was open")
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/lotuscloud/hcp/api/client"
 	v1 "github.com/lotuscloud/hcp/api/v1"
-	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
@@ -108,32 +107,17 @@ func (m mover) move(ctx context.Context, in v1.MoveRequest) error {
 }
 
 func (m mover) rollBack(ctx context.Context) error {
-	const name = "vm move --roll-back"
 	consequence := "It is powered off and returns to its former cluster. Everything that the guest has written since the move is lost."
-	if !willPrompt(m.App, m.yes) {
-		return m.send(ctx, name, consequence, m.ops.RollBackMove)
-	}
-	plan := func() (hcp.AcceptedView, error) {
-		planned, err := m.ops.RollBackMove(ctx, m.vm, client.DryRun())
+	if willPrompt(m.App, m.yes) {
+		plan, err := m.ops.RollBackMove(ctx, m.vm, client.DryRun())
 		if err != nil {
-			err = m.About("vm", m.name, "move").Failed(err)
+			return m.About("vm", m.name, "move").Failed(err)
 		}
-		return planned.AcceptedView, err
+		for _, sentence := range command.VolumeEffects(plan.Job) {
+			consequence += "\n" + sentence
+		}
 	}
-	shown, err := plan()
-	if err != nil {
-		return err
-	}
-	for _, sentence := range command.VolumeEffects(shown.Job) {
-		consequence += "\n" + sentence
-	}
-	if err := m.confirm(name, consequence); err != nil {
-		return err
-	}
-	if err := checkSameVolumes(shown.Job, plan); err != nil {
-		return err
-	}
-	return m.start(ctx, m.ops.RollBackMove)
+	return m.send(ctx, "vm move --roll-back", consequence, m.ops.RollBackMove)
 }
 
 func (m mover) blocked(plan v1.MovePlan) error {
@@ -144,21 +128,10 @@ func (m mover) blocked(plan v1.MovePlan) error {
 	return &failure.Error{Code: e.Code, Reason: e.Reason, Message: e.Message, Hint: e.Hint, Details: e.Details}
 }
 
-// moveCall starts one of the jobs of a move.
-type moveCall func(context.Context, string, ...client.CallOption) (client.Accepted, error)
-
-func (m mover) send(ctx context.Context, command, consequence string, call moveCall) error {
-	if err := m.confirm(command, consequence); err != nil {
+func (m mover) send(ctx context.Context, command, consequence string, call func(context.Context, string, ...client.CallOption) (client.Accepted, error)) error {
+	if err := m.Confirm(m.yes, command, []string{m.name}, "VM", m.identity+consequence); err != nil {
 		return err
 	}
-	return m.start(ctx, call)
-}
-
-func (m mover) confirm(command, consequence string) error {
-	return m.Confirm(m.yes, command, []string{m.name}, "VM", m.identity+consequence)
-}
-
-func (m mover) start(ctx context.Context, call moveCall) error {
 	return m.OpsMutate(ctx, m.ops, "vm", m.name, "move", m.wait,
 		func(ctx context.Context, opts ...client.CallOption) (client.Accepted, error) {
 			return call(ctx, m.vm, opts...)

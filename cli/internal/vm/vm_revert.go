@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 func snapshotRevert(a *command.App) *cobra.Command {
@@ -60,6 +61,7 @@ func snapshotRevert(a *command.App) *cobra.Command {
 	return cmd
 }
 
+// confirmRevert plans again after the prompt, because volumes may have been attached while it was open.
 func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.AcceptedView, error)) error {
 	confirm := func(effects ...string) error {
 		sentences := append([]string{"The VM's current state, including changes to its disk, is lost."}, effects...)
@@ -75,7 +77,12 @@ func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.Acc
 	if err := confirm(append(revertEffects(shown.Resource, args[1]), command.VolumeEffects(shown.Job)...)...); err != nil {
 		return err
 	}
-	return checkSameVolumes(shown.Job, plan)
+	current, err := plan()
+	if err != nil || slices.Equal(current.Job.Volumes, shown.Job.Volumes) {
+		return err
+	}
+	return &failure.Error{Code: hcp.CodeConflict, Reason: "volumes_changed", Hint: "run the command again to see what it changes now",
+		Message: "the VM's volumes changed while the prompt was open; nothing was done"}
 }
 
 // revertEffects says in which power state and with which sizes a revert leaves a VM.
