@@ -1,7 +1,6 @@
 package steps
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -13,21 +12,23 @@ import (
 // noteNotGrown ends a step that has left an independent volume smaller than its resource says.
 const noteNotGrown = "not_grown"
 
+const noteWasDetached = "was_detached"
+
 // attachAndGrow also gives an independent volume the size that it was grown to while detached. Proxmox VE can resize
 // only attached disks. A full pool leaves the volume at its old size, because its data must stay accessible.
 func attachAndGrow(ctx context.Context, in saga.Input) saga.Result {
+	if in.Step.Note == "" && in.Step.Task == nil {
+		return noteAttachment(ctx, in)
+	}
 	res := attachVolume(ctx, in)
+	res.Note = "" // Only the first look can tell who has attached the volume.
+	if in.Step.Note == drivers.NoteAlreadyThere {
+		res.Note = drivers.NoteAlreadyThere
+	}
 	isSmaller := func(v drivers.Volume) bool {
 		return v.Name == string(in.Job.Params.Volume) && v.SizeGiB < in.Job.Params.VolumeGiB
 	}
-	switch {
-	case res.Outcome != saga.Done:
-		return res
-	case !slices.ContainsFunc(res.Change.Volumes.Seen, isSmaller):
-		res.Note = cmp.Or(res.Note, in.Step.Note)
-		return res
-	case res.Note == drivers.NoteAlreadyThere && in.Step.Note == "": // takeBackAttach needs the note if the grow fails.
-		res.Outcome = saga.Journal
+	if res.Outcome != saga.Done || !slices.ContainsFunc(res.Change.Volumes.Seen, isSmaller) {
 		return res
 	}
 	if grown := growVolume(ctx, in); grown.Outcome != saga.Failed || grown.Err.Code != hcp.CodeNoCapacity {
@@ -37,9 +38,22 @@ func attachAndGrow(ctx context.Context, in saga.Input) saga.Result {
 	return res
 }
 
-// takeBackAttach leaves a volume alone that was attached before the job began, because the guest may be using it.
+// noteAttachment commits how an attach has found its volume, before it changes anything.
+func noteAttachment(ctx context.Context, in saga.Input) saga.Result {
+	s, err := lookAtVolumes(ctx, in)
+	switch {
+	case err != nil:
+		return saga.Fail(err)
+	case s.one != nil && s.one.IsAttached:
+		return saga.Result{Outcome: saga.Journal, Note: drivers.NoteAlreadyThere}
+	}
+	return saga.Result{Outcome: saga.Journal, Note: noteWasDetached}
+}
+
+// takeBackAttach detaches only what the job may have attached, because the guest may be using a volume that it had before.
 func takeBackAttach(ctx context.Context, in saga.Input) saga.Result {
-	if in.Step.Note == drivers.NoteAlreadyThere {
+	hasNotLooked := in.Step.Note == "" && in.Step.Task == nil && in.Step.Ended.State != hcp.StepSucceeded
+	if hasNotLooked || in.Step.Note == drivers.NoteAlreadyThere {
 		return saga.Finish("")
 	}
 	return detachVolume(ctx, in)

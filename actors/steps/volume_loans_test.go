@@ -14,7 +14,7 @@ import (
 type fixedSize struct {
 	drivers.Driver
 	drivers.DiskManager
-	isAttached bool
+	isAttached, isUnreachable bool
 }
 
 func (*fixedSize) Get(context.Context, hcp.ProviderRef) (drivers.Observation, error) {
@@ -22,6 +22,9 @@ func (*fixedSize) Get(context.Context, hcp.ProviderRef) (drivers.Observation, er
 }
 
 func (d *fixedSize) Volumes(context.Context, hcp.VMID, hcp.ProviderRef) ([]drivers.Volume, error) {
+	if d.isUnreachable {
+		return nil, hcp.Errorf(hcp.CodeProviderUnavailable, "unreachable", "the hypervisor is unreachable")
+	}
 	return []drivers.Volume{{Name: "vol_1", SizeGiB: 1, IsOurs: true, IsAttached: d.isAttached}}, nil
 }
 
@@ -54,16 +57,16 @@ func runToEnd(ctx context.Context, action saga.Action, in *saga.Input) saga.Outc
 }
 
 func TestAFailedAttachTakesBackOnlyWhatItHasDone(t *testing.T) {
-	for _, wasAttached := range []bool{false, true} {
-		d := &fixedSize{isAttached: wasAttached}
-		in := &saga.Input{Driver: d, VM: hcp.VM{Ref: &hcp.ProviderRef{ID: "1"}}, Token: drivers.Token{Attempt: 1}, Now: time.Now}
+	for _, before := range []fixedSize{{}, {isAttached: true}, {isAttached: true, isUnreachable: true}} {
+		d := before
+		in := &saga.Input{Driver: &d, VM: hcp.VM{Ref: &hcp.ProviderRef{ID: "1"}}, Token: drivers.Token{Attempt: 1}, Now: time.Now}
 		in.Job.Params = hcp.JobParams{Volume: "vol_1", VolumeGiB: 2}
 		if outcome := runToEnd(t.Context(), attachAndGrow, in); outcome != saga.Failed || !d.isAttached {
-			t.Fatalf("attached before %t: the step ends with %v, and attached is %t", wasAttached, outcome, d.isAttached)
+			t.Fatalf("%+v: the step ends with %v, and attached is %t", before, outcome, d.isAttached)
 		}
-		in.Job.Phase = hcp.PhaseUndo
-		if outcome := runToEnd(t.Context(), takeBackAttach, in); outcome != saga.Done || d.isAttached != wasAttached {
-			t.Errorf("attached before %t: the rollback ends with %v, and attached is %t", wasAttached, outcome, d.isAttached)
+		in.Job.Phase, in.Step.Ended, d.isUnreachable = hcp.PhaseUndo, &hcp.StepEnd{State: hcp.StepFailed}, false
+		if outcome := runToEnd(t.Context(), takeBackAttach, in); outcome != saga.Done || d.isAttached != before.isAttached {
+			t.Errorf("%+v: the rollback ends with %v, and attached is %t", before, outcome, d.isAttached)
 		}
 	}
 }
