@@ -133,7 +133,7 @@ func TestWhatFollowsADeletedVMIsFailing(t *testing.T) {
 }
 
 // A VM was ok although the network provider had lost its port.
-func TestAVMWhosePortsDifferIsDegraded(t *testing.T) {
+func TestTheHealthOfAVMFollowsItsPorts(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, suiteKinds)
 	for _, finding := range l.collect(func() {
@@ -142,19 +142,21 @@ func TestAVMWhosePortsDifferIsDegraded(t *testing.T) {
 		provider, _, err := backend.Find(t.Context(), l.plane.store, network.Service)
 		l.must(err)
 		// The leader stores its own findings only when they change, which it may do once more after the create.
-		showsEverywhere := func(differing ...string) bool {
-			found := func(netsync.Differences) netsync.Differences { return netsync.Differences{Objects: differing} }
-			if netsync.UpdateRecord(t.Context(), l.plane.store, "provider_differences", provider.ID, found) != nil {
+		shows := func(found netsync.Differences, want hcp.Health) bool {
+			replace := func(netsync.Differences) netsync.Differences { return found }
+			if netsync.UpdateRecord(t.Context(), l.plane.store, "provider_differences", provider.ID, replace) != nil {
 				return false
 			}
 			list := path.Dir(vm.path)
-			return !slices.ContainsFunc([]string{vm.path, list, list + "?filter=health%3Ddegraded", "/v1/ops/system/unhealthy"},
-				func(at string) bool {
-					return strings.Contains(l.ok("GET", at, nil).text, `"not_applied"`) != (len(differing) > 0)
-				})
+			lacksIt := func(at string) bool { return !strings.Contains(l.ok("GET", at, nil).text, `"health":"`+string(want)) }
+			isUnhealthy := strings.Contains(l.ok("GET", "/v1/ops/system/unhealthy", nil).text, vm.id)
+			return isUnhealthy == (want != hcp.HealthOK) &&
+				!slices.ContainsFunc([]string{vm.path, list, list + "?filter=health%3D" + string(want)}, lacksIt)
 		}
-		l.await("the VM is degraded", func() bool { return showsEverywhere(vm.id) })
-		l.await("the VM is ok again", func() bool { return showsEverywhere() })
+		l.await("the VM is degraded", func() bool { return shows(netsync.Differences{Objects: []string{vm.id}}, hcp.HealthDegraded) })
+		l.await("it is unknown among too many", func() bool { return shows(netsync.Differences{HasMore: true}, hcp.HealthUnknown) })
+		l.await("it is unknown without scans", func() bool { return shows(netsync.Differences{IsUncompared: true}, hcp.HealthUnknown) })
+		l.await("it is ok again", func() bool { return shows(netsync.Differences{}, hcp.HealthOK) })
 	}) {
 		t.Error(finding)
 	}

@@ -37,7 +37,7 @@ type Area struct {
 	FloatingIPs func(context.Context, hcp.ProjectID) (map[hcp.VMID][]string, error)
 	// FirewallConditions returns those that a VM with a hypervisor's firewall has besides its stored ones.
 	FirewallConditions func(context.Context, hcp.VMID) ([]hcp.Condition, error)
-	// PortConditions returns those of the VMs whose ports differ at the network provider, by ID.
+	// PortConditions returns what is known of the ports of VMs on subnets, by the ID of the VM or under "" for all.
 	PortConditions func(context.Context) (map[string]hcp.Condition, error)
 	// JobAnswers are samples of the responses that cancelling or retrying one of the area's jobs can have.
 	JobAnswers []any

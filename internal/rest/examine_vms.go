@@ -16,7 +16,7 @@ type Wiring struct {
 type VMExaminer struct {
 	Server *Server
 
-	ports        map[string]hcp.Condition // by the ID of the VM
+	ports        map[string]hcp.Condition
 	hasReadPorts bool
 }
 
@@ -36,8 +36,10 @@ func (e *VMExaminer) Conditions(ctx context.Context, vm hcp.VMID, w Wiring) (all
 			e.hasReadPorts = true
 		}
 	}
-	if c, differs := e.ports[string(vm)]; differs && w.IsOnSubnet {
-		all = append(all, c)
+	for _, id := range []string{string(vm), ""} {
+		if c, has := e.ports[id]; has && w.IsOnSubnet {
+			all = append(all, c)
+		}
 	}
 	return all, nil
 }

@@ -40,7 +40,8 @@ func Diagnose(ctx context.Context, store persistence.Store, kindName string) (ma
 	for _, id := range differences.Objects {
 		found[id] = hcp.Condition{
 			Type: ConditionNotApplied, Reason: "provider_differs", Since: since,
-			Message: "the provider does not have it as HCP shows it; HCP repairs that unless the project is frozen",
+			Message: "the provider of " + types[i].Feature + " does not have it as HCP shows it; " +
+				"HCP repairs that unless the project is frozen",
 		}
 	}
 	return found, err

@@ -43,7 +43,9 @@ func Area(server *rest.Server) rest.Area {
 			return networking.FloatingIPsByVM(ctx, netsync.Reader{Store: s.Store}, project)
 		},
 		FirewallConditions: s.firewallConditions,
-		PortConditions:     s.portConditions,
+		PortConditions: func(ctx context.Context) (map[string]hcp.Condition, error) {
+			return netsync.Diagnose(ctx, s.Store, networking.KindSubnet) // The provider of subnets also has the ports.
+		},
 		Checks: []rest.Check{
 			{Rank: rest.RankProvider, Find: firewallTrouble},
 			{Rank: rest.RankProvider, Find: providerTrouble},
