@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -56,20 +57,26 @@ func TestTheRevertPromptNamesEveryVolume(t *testing.T) {
 	}
 }
 
-func TestAVolumeAttachedDuringTheRevertPromptIsNotReverted(t *testing.T) {
-	var plans atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !client.IsTried(r.URL.RequestURI()) {
-			t.Error("the revert was sent")
+func TestARevertConfirmsOnlyTheVolumesOfItsPrompt(t *testing.T) {
+	for want, affected := range map[string][]hcp.AffectedVolume{
+		`{"confirmed_volumes":[]}`:        nil,
+		`{"confirmed_volumes":["vol_1"]}`: {{ID: "vol_1", Name: "data", Effect: hcp.VolumeEffectRevert}},
+	} {
+		sent := make(chan string, 1)
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if body, _ := io.ReadAll(r.Body); !client.IsTried(r.URL.RequestURI()) {
+				sent <- strings.TrimSpace(string(body))
+			}
+			job := hcp.Job{Kind: hcp.JobRevert, State: hcp.JobQueued, Params: hcp.JobParams{Affected: affected}}
+			answer(w, http.StatusAccepted, hcp.AcceptedView{Job: job.View()})
+		}))
+		t.Cleanup(server.Close)
+		r := newRun(t).against(server.URL)
+		r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 200}, "yes\n"
+		r.hcpctl(strings.Fields("vm snapshot revert db before --no-wait")...).expect(t, 0, "", "is lost")
+		close(sent)
+		if got := <-sent; got != want {
+			t.Errorf("the request is %s, want %s", got, want)
 		}
-		job := hcp.Job{Kind: hcp.JobRevert, State: hcp.JobQueued}
-		if plans.Add(1) > 1 {
-			job.Params.Affected = []hcp.AffectedVolume{{Name: "data", Effect: hcp.VolumeEffectRevert}}
-		}
-		answer(w, http.StatusAccepted, hcp.AcceptedView{Job: job.View()})
-	}))
-	t.Cleanup(server.Close)
-	r := newRun(t).against(server.URL)
-	r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 200}, "yes\n"
-	r.hcpctl(strings.Fields("vm snapshot revert db before --no-wait")...).expect(t, hcp.ExitConflict, "", "changed while the prompt was open")
+	}
 }

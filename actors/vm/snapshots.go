@@ -56,10 +56,23 @@ func (t *turn) acceptRevert(cmd hcp.Command) (Decision, error) {
 	if err != nil {
 		return Decision{}, err
 	}
+	if err := checkConfirmed(affected, cmd.Snapshot.ConfirmedVolumes); err != nil {
+		return Decision{}, err
+	}
 	job := t.enqueue(hcp.JobRevert,
 		hcp.JobParams{Snapshot: s.ID, Memory: s.HasMemory, Flavor: &flavor, Revert: &options, Affected: affected, After: t.copiesOf("")})
 	t.vm.Desired.Power, _ = job.PowerAfter()
 	return t.accepted(cmd, job)
+}
+
+func checkConfirmed(affected []hcp.AffectedVolume, confirmed *[]hcp.VolumeID) error {
+	for _, v := range affected {
+		if confirmed != nil && !slices.Contains(*confirmed, v.ID) {
+			return hcp.Errorf(hcp.CodeConflict, "volumes_changed", "the revert would also change the volume %s, which was not confirmed", v.Name).
+				WithHint("nothing was done; check what the revert changes now, and confirm that")
+		}
+	}
+	return nil
 }
 
 func (t *turn) acceptDeleteSnapshot(cmd hcp.Command) (Decision, error) {

@@ -1,5 +1,7 @@
 package v1
 
+import "github.com/lotuscloud/hcp/domain/hcp"
+
 // ResizeVM asks for other sizes. At least one field must be there.
 type ResizeVM struct {
 	Flavor  string `json:"flavor,omitempty" doc:"Name, ID or LRN. If empty, vCPUs and memory are unchanged"`
@@ -9,6 +11,8 @@ type ResizeVM struct {
 // RevertSnapshot has the options of a revert. The body is optional.
 type RevertSnapshot struct {
 	OverwriteDetachedVolumes bool `json:"overwrite_detached_volumes,omitempty" doc:"Also revert and attach the snapshot's detached volumes"`
+
+	ConfirmedVolumes *[]hcp.VolumeID `json:"confirmed_volumes,omitempty" maxItems:"1000" nullable:"false" doc:"The IDs of the volumes that a dry run has named. If it is present, a revert that would change another volume is refused"`
 }
 
 // CreateSnapshot sets the state of a VM aside.

@@ -225,6 +225,8 @@ type SnapshotVM struct {
 	Memory bool       `json:"memory,omitempty"` // with the memory of the running machine
 
 	Revert RevertOptions `json:"revert,omitzero"`
+	// ConfirmedVolumes are the only ones that a revert may change. If it is nil, any may be.
+	ConfirmedVolumes *[]VolumeID `json:"confirmed_volumes,omitempty"`
 }
 
 // UpdateVM changes what a nil pointer does not leave alone.

@@ -65,6 +65,19 @@ func TestARevertLeavesDetachedVolumesAlone(t *testing.T) {
 	})
 }
 
+// A volume that was attached between the dry run and the request lost its data without having been named.
+func TestARevertChangesOnlyTheVolumesThatWereConfirmed(t *testing.T) {
+	_, u := startVolumeWorld(t, "a")
+	u.create("pg", fields{"size_gib": 1})
+	u.does(u.attach("pg", "a"))
+	u.does(u.post("/vms/a/snapshots", fields{"name": "before"}))
+	u.detach("pg")
+	u.plansRevert(nil, "")
+	id := u.does(u.attach("pg", "a"))
+	u.refused(u.post(revertOfA, fields{"confirmed_volumes": []string{}}), http.StatusConflict, "volumes_changed", "pg")
+	u.does(u.post(revertOfA, fields{"confirmed_volumes": []string{id}}))
+}
+
 // ST2: a revert must not rely on a detach that was only queued.
 func TestARevertBehindAFailedDetachChangesNothing(t *testing.T) {
 	w, u := startVolumeWorld(t, "a")

@@ -62,6 +62,7 @@ func revertSnapshot(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	// A node of an earlier release that took over the job would revert every volume.
 	canSpare := caps.Has(hcp.CapRevertSparesVolumes) && installation.FormatEnabled(hcp.FormatVMRestores)
 	cmd.Snapshot.Revert = hcp.RevertOptions{CanSpare: canSpare, Overwrite: in.OverwriteDetachedVolumes}
+	cmd.Snapshot.ConfirmedVolumes = in.ConfirmedVolumes
 	return s.Accept(c, cmd)
 }
 

@@ -37,7 +37,9 @@ test.describe("a VM", () => {
     await visit(page, "/vms/sized/snapshots");
     const form = await choose(page, "cold", "Revert");
     await expect(form.getByRole("listitem")).toHaveText([/^is stopped/, /^has the flavor tiny .* instead of small/]);
+    const sent = page.waitForRequest((request) => request.url().endsWith("/revert"));
     await submit(page);
+    expect((await sent).postDataJSON()).toMatchObject({ confirmed_volumes: [] });
     expect(await api("GET", `${base}/vms/sized`)).toMatchObject({ state: "stopped", flavor: { name: "tiny" } });
   });
 

@@ -13,7 +13,6 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/display"
-	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 func snapshotRevert(a *command.App) *cobra.Command {
@@ -53,7 +52,7 @@ func snapshotRevert(a *command.App) *cobra.Command {
 			}
 			return planned.AcceptedView, err
 		}
-		if err := confirmRevert(a, *yes, args, plan); err != nil {
+		if in.ConfirmedVolumes, err = confirmRevert(a, *yes, args, plan); err != nil {
 			return err
 		}
 		return a.MutateAndShow(cmd.Context(), "vm", "revert", w, args[:1], command.WaitedListing, send)
@@ -61,28 +60,25 @@ func snapshotRevert(a *command.App) *cobra.Command {
 	return cmd
 }
 
-// confirmRevert plans again after the prompt, because volumes may have been attached while it was open.
-func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.AcceptedView, error)) error {
+// confirmRevert returns the volumes that its prompt has named, because others may be attached while it is open. It returns
+// nil if there was no prompt.
+func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.AcceptedView, error)) (*[]hcp.VolumeID, error) {
 	confirm := func(effects ...string) error {
 		sentences := append([]string{"The VM's current state, including changes to its disk, is lost."}, effects...)
 		return a.Confirm(yes, "vm snapshot revert", args, "VM", strings.Join(sentences, "\n"))
 	}
 	if !willPrompt(a, yes) {
-		return confirm()
+		return nil, confirm()
 	}
 	shown, err := plan()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := confirm(append(revertEffects(shown.Resource, args[1]), command.VolumeEffects(shown.Job)...)...); err != nil {
-		return err
+	named := []hcp.VolumeID{}
+	for _, v := range shown.Job.Volumes {
+		named = append(named, v.ID)
 	}
-	current, err := plan()
-	if err != nil || slices.Equal(current.Job.Volumes, shown.Job.Volumes) {
-		return err
-	}
-	return &failure.Error{Code: hcp.CodeConflict, Reason: "volumes_changed", Hint: "run the command again to see what it changes now",
-		Message: "the VM's volumes changed while the prompt was open; nothing was done"}
+	return &named, confirm(append(revertEffects(shown.Resource, args[1]), command.VolumeEffects(shown.Job)...)...)
 }
 
 // revertEffects says in which power state and with which sizes a revert leaves a VM.

@@ -60,6 +60,8 @@ export interface Operation {
   preview?(response: unknown, values: Values): ReactNode;
   /** Returns what the preview depends on. If that has changed by the time of the submit, the person must confirm again. */
   effects?(response: unknown): unknown;
+  /** Returns the values with which the server refuses a request that would affect more than its dry run has shown. */
+  confirmed?(response: unknown): Values;
   /** Shows a response that cannot be read again, such as a secret. */
   reveal?(response: unknown, values: Values): ReactNode;
   /** Reads the result from a response without a job. Without it, such a response means that the change is complete. */

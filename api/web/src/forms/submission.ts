@@ -38,6 +38,7 @@ export class Submission {
   /** Returns the response, or reports why there is none. It stops at a warning that the person has not seen. */
   async submit(values: Values, seenWarning: string | undefined): Promise<Reply<unknown> | undefined> {
     const repeated = isSame(values, this.unsettled?.values) ? this.unsettled?.call : undefined;
+    let confirmed: Values | undefined;
     if (!repeated) {
       const last = isSame(values, this.lastCheck?.values) ? await this.lastCheck?.outcome : undefined;
       const { reply, error } = last?.reply && !this.operation.effects ? last : await this.dryRun(values);
@@ -46,10 +47,11 @@ export class Submission {
         this.report({ values, reply, error: new Error("What this affects has changed. Check it, and confirm again.") });
         return undefined;
       }
+      confirmed = reply && this.operation.confirmed?.(reply.body);
     }
     let call = repeated;
     try {
-      call ??= withKey(await this.operation.call(values));
+      call ??= withKey(await this.operation.call({ ...values, ...confirmed }));
       return await send(this.scope, call);
     } catch (error) {
       const isUncertain = repeated !== undefined || (call !== undefined && !isRefusal(error));

@@ -62,6 +62,7 @@ function operations({ api, can }: Workspace, vm: VM, snapshot: Snapshot): Operat
       call: (body) => ({ method: "POST", path: `${path}/revert`, body }),
       command: (values) => ["vm", "snapshot", "revert", vm.id, snapshot.id, ...flags(fields, values)],
       effects: ({ job, resource }: Accepted<VM>) => [job.volumes ?? [], stateAfter(resource, snapshot)],
+      confirmed: ({ job }: Accepted<VM>) => ({ confirmed_volumes: job.volumes?.map(({ id }) => id) ?? [] }),
       preview: ({ job, resource }: Accepted<VM>) => (
         <>
           <Affected title="Afterwards, the VM:" items={stateAfter(resource, snapshot)} />
