@@ -150,7 +150,7 @@ func TestEveryOptionalBodyFieldIsClassified(t *testing.T) {
 		CreateIndependentVolume.description CreateIndependentVolume.labels UpdateVolume.description UpdateVolume.labels UpdateVolume.name
 		UpdateVM.name ZoneMember.labels CreateImage.checksum CreateImage.file_name CreateImage.sha256 AdoptMachine.take_over
 		CloneVM.security_groups CreateVM.security_groups AddProvider.credentials AddProvider.endpoint AddProvider.options
-		UpdateProvider.credentials UpdateProvider.endpoint UpdateProvider.options UpdateIPPool.range`)
+		UpdateProvider.credentials UpdateProvider.endpoint UpdateProvider.options UpdateIPPool.range RevertSnapshot.confirmed_volumes`)
 	seen := map[string]bool{}
 	var walk func(reflect.Type)
 	walk = func(typ reflect.Type) {
