@@ -42,7 +42,7 @@ func sections() []section {
 		{"databases", databaseCosts, false}, {"mongodb", engineCosts("mongodb"), false}, {"mysql", engineCosts("mysql"), false},
 		{"kubernetes", clusterCosts, false}, {"edge", edgeCosts, false},
 		{"containers", containerCosts, false},
-		{"regions", regionCosts, false}, {"alarms", alarmCosts, false},
+		{"regions", regionCosts, false}, {"alarms", alarmCosts, false}, {"health", healthCosts, false},
 		{"costs", costReports, false},
 		{"kafka", deadBrokerCosts, false},
 		{"keyvault", encryptionCosts, false}, {"queues", queueCosts, false}, {"patroni", patroniFailovers, false},
