@@ -80,3 +80,21 @@ func TestARevertConfirmsOnlyTheVolumesOfItsPrompt(t *testing.T) {
 		}
 	}
 }
+
+func TestAVolumeAttachedDuringTheRevertPromptIsNotReverted(t *testing.T) {
+	var plans atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !client.IsTried(r.URL.RequestURI()) {
+			t.Error("the revert was sent")
+		}
+		job := hcp.Job{Kind: hcp.JobRevert, State: hcp.JobQueued}
+		if plans.Add(1) > 1 {
+			job.Params.Affected = []hcp.AffectedVolume{{Name: "data", Effect: hcp.VolumeEffectRevert}}
+		}
+		answer(w, http.StatusAccepted, hcp.AcceptedView{Job: job.View()})
+	}))
+	t.Cleanup(server.Close)
+	r := newRun(t).against(server.URL)
+	r.term, r.stdin = command.Terminal{In: true, Err: true, Width: 200}, "yes\n"
+	r.hcpctl(strings.Fields("vm snapshot revert db before --no-wait")...).expect(t, hcp.ExitConflict, "", "changed while the prompt was open")
+}

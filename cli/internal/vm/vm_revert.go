@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clients/command"
 	"github.com/lotuscloud/hcp/internal/clients/display"
+	"github.com/lotuscloud/hcp/internal/clients/failure"
 )
 
 func snapshotRevert(a *command.App) *cobra.Command {
@@ -60,8 +61,8 @@ func snapshotRevert(a *command.App) *cobra.Command {
 	return cmd
 }
 
-// confirmRevert returns the volumes that its prompt has named, because others may be attached while it is open. It returns
-// nil if there was no prompt.
+// confirmRevert plans again after its prompt, because volumes may have been attached or detached while that was open. It
+// returns the volumes that the prompt has named, or nil if there was none.
 func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.AcceptedView, error)) (*[]hcp.VolumeID, error) {
 	confirm := func(effects ...string) error {
 		sentences := append([]string{"The VM's current state, including changes to its disk, is lost."}, effects...)
@@ -74,11 +75,22 @@ func confirmRevert(a *command.App, yes bool, args []string, plan func() (hcp.Acc
 	if err != nil {
 		return nil, err
 	}
+	if err := confirm(append(revertEffects(shown.Resource, args[1]), command.VolumeEffects(shown.Job)...)...); err != nil {
+		return nil, err
+	}
+	current, err := plan()
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Equal(current.Job.Volumes, shown.Job.Volumes) {
+		return nil, &failure.Error{Code: hcp.CodeConflict, Reason: "volumes_changed", Hint: "run the command again to see what it changes now",
+			Message: "the VM's volumes changed while the prompt was open; nothing was done"}
+	}
 	named := []hcp.VolumeID{}
 	for _, v := range shown.Job.Volumes {
 		named = append(named, v.ID)
 	}
-	return &named, confirm(append(revertEffects(shown.Resource, args[1]), command.VolumeEffects(shown.Job)...)...)
+	return &named, nil
 }
 
 // revertEffects says in which power state and with which sizes a revert leaves a VM.
