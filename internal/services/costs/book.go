@@ -79,7 +79,8 @@ func Open(ctx context.Context, store persistence.Store, now time.Time, progress 
 func openPrices(ctx context.Context, store persistence.Store, now time.Time) (b Book, err error) {
 	b = Book{Zone: time.UTC, TakeTurn: func() (func(), error) { return func() {}, nil }, store: store, now: now}
 	b.Usage, _ = store.(persistence.UsageReports)
-	err = eachResource(ctx, store, persistence.ResourceFilter{Kind: KindPriceList}, func(r resource.Resource) error {
+	lists := persistence.ResourceFilter{Kind: KindPriceList, Order: persistence.OldestFirst}
+	err = kind.Each(ctx, store, lists, func(r resource.Resource) error {
 		list, err := kind.Decode[PriceListSpec, struct{}](r)
 		if err != nil {
 			return err
@@ -157,20 +158,4 @@ func OldestNeeded(ctx context.Context, store persistence.Store, limit time.Time)
 	}
 	first := monthSpan(MonthOf(time.UnixMicro(b.periods[0].From), b.Zone), b.Zone)
 	return time.UnixMicro(min(limit.UnixMicro(), cmp.Or(b.ledger.end(), first.From))).UTC(), nil
-}
-
-func eachResource(ctx context.Context, store persistence.Store, f persistence.ResourceFilter, visit func(resource.Resource) error) error {
-	f.Order, f.Page = persistence.OldestFirst, persistence.Page{Limit: 200}
-	for {
-		page, err := persistence.ResourcesOf(store).ListResources(ctx, f)
-		for _, r := range page {
-			if err := visit(r); err != nil {
-				return err
-			}
-			f.Page.After = &persistence.Position{CreatedAt: r.CreatedAt, ID: r.ID}
-		}
-		if err != nil || len(page) < f.Page.Limit {
-			return err
-		}
-	}
 }

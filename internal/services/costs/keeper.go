@@ -86,7 +86,8 @@ func (k *Keeper) checkBudgets(ctx context.Context, book Book) (failure error) {
 		k.round, k.checked = current, map[string]int64{}
 	}
 	reports := monthReports{}
-	err := eachResource(ctx, k.Store, persistence.ResourceFilter{AllProjects: true, Kind: KindBudget}, func(r resource.Resource) error {
+	all := persistence.ResourceFilter{AllProjects: true, Kind: KindBudget, Order: persistence.OldestFirst}
+	err := kind.Each(ctx, k.Store, all, func(r resource.Resource) error {
 		if k.checked[r.ID] == r.Generation {
 			return nil
 		}
