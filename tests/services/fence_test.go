@@ -27,7 +27,14 @@ func TestAPrimaryOnAnUnreachableHostIsFencedAndReplaced(t *testing.T) {
 	d.survives(t, w, "replace another member beside the old VM", func() {
 		d.change(t, "POST", "/replace", object{"member": d.Primary})
 		d.expectEndpoints(t)
-		d.login.awaitTrue(t, old.Addresses[1], "pg_is_in_recovery()")
+		await(t, "the old VM is a replica, or its agent has fenced it", func() bool {
+			inRecovery, err := d.login.try(t.Context(), old.Addresses[1], "SELECT pg_is_in_recovery()")
+			if err == nil {
+				return inRecovery[0] == "t"
+			}
+			// The agent acts if Patroni demotes too slowly, and Patroni cannot start again without etcd.
+			return old.do("exec", "sh", "-c", "journalctl --unit=hcp-agent | grep 'killing PostgreSQL'") == nil
+		})
 		d.login.awaitTrue(t, d.Endpoint, "count(*) = 2 FROM pg_stat_replication")
 	})
 	must(t, c.hypervisor.Host(t.Context(), simapi.HostRequest{Name: old.Host, Down: new(false)}))
