@@ -29,9 +29,13 @@ type cloud struct {
 	gateway    cephtest.Gateway
 }
 
-func TestTheSecondReleaseIsUpgraded(t *testing.T) {
+func TestTheSecondReleaseIsUpgraded(t *testing.T) { upgradeCloud(t, secondCommit) }
+
+func TestTheThirdReleaseIsUpgraded(t *testing.T) { upgradeCloud(t, thirdCommit) }
+
+func upgradeCloud(t *testing.T, commit string) {
 	harness.NeedTofu(t)
-	old := build(t, secondCommit)
+	old := build(t, commit)
 	tofuConfig := mirrorBothProviders(t, old)
 	onEachStore(t, func(t *testing.T, store string) {
 		c := &cloud{old: old, tofuConfig: tofuConfig, dns: powerdnstest.Start(t), gateway: cephtest.Start(t).Gateway(t)}

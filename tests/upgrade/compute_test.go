@@ -12,6 +12,7 @@ import (
 const (
 	firstCommit  = "99396fb45746d63f9bc536cf278ce817f7c5b75e"
 	secondCommit = "48b4a5add9fc8f3e2c58f8f7bea6e61027fb6ad6"
+	thirdCommit  = "a913f4fe448c26d3a0c213e7612c0b05a4c9505a"
 )
 
 func TestTheFirstReleaseIsUpgraded(t *testing.T) {
