@@ -57,6 +57,8 @@ func domainXML(b blueprint) (string, error) {
 	}
 	if s.OS == hcp.OSWindows {
 		adaptToWindows(&dom)
+	} else {
+		rebootOnPanic(&dom)
 	}
 	setSizes(&dom, s.VCPUs, s.MemoryMiB, b.opts.hotplug)
 	return dom.Marshal()

@@ -1,6 +1,7 @@
 package libvirt_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -21,20 +22,21 @@ const (
 	panicCode    = "\xba\x05\x05\xb0\x01\xee"                                 // out 505h, 1: the pvpanic device
 	sleepCode    = "\xba\x04\x06\xb8\x00\x24\xef"                             // out 604h, 2400h: ACPI S3
 	powerOffCode = "\xba\x04\x06\xb8\x00\x20\xef"                             // out 604h, 2000h: ACPI S5
+	markBootCode = "\xba\xf8\x03\xb0\x01\xee"                                 // out 3F8h, 1: the serial port
 	haltCode     = "\xf4\xeb\xfd"
 )
 
 // runBootSector restarts the running domain from a disk with that code, on a filesystem that is full.
-// It changes only the live domain, and adds the given XML to it.
-func (p peer) runBootSector(t testing.TB, ref hcp.ProviderRef, code, extraXML string) (mount string) {
+// It changes only the live domain, in which lifecycleXML, if any, replaces the action for a crash.
+func (p peer) runBootSector(t testing.TB, ref hcp.ProviderRef, code, lifecycleXML string) (mount string) {
 	t.Helper()
 	mount, outside := "/var/lib/libvirt/full-"+ref.ID, filepath.Join(peers.dir, p.name, "lib")
 	sector := make([]byte, 512)
 	copy(sector, code+haltCode)
 	copy(sector[510:], "\x55\xaa")
 	xml := regexp.MustCompile(`(?s)<disk type='\w+' device='disk'>.*?</disk>`).ReplaceAllString(p.virsh(t, "dumpxml", "--inactive", ref.ID),
-		"<disk type='file'><source file='"+mount+"/disk'/><target dev='vda' bus='virtio'/></disk><panic model='isa'/>")
-	xml = strings.Replace(xml, "<on_crash>destroy</on_crash>", "<on_crash>preserve</on_crash>"+extraXML, 1)
+		"<disk type='file'><source file='"+mount+"/disk'/><target dev='vda' bus='virtio'/></disk>")
+	xml = strings.Replace(xml, "<on_crash>restart</on_crash>", cmp.Or(lifecycleXML, "<on_crash>restart</on_crash>"), 1)
 	err := errors.Join(os.WriteFile(filepath.Join(outside, "sector"), sector, 0o600), os.WriteFile(filepath.Join(outside, "live.xml"), []byte(xml), 0o600))
 	if err != nil {
 		t.Fatal(err)
@@ -77,8 +79,9 @@ func TestAHaltedGuestIsReportedAndNotPoweredOff(t *testing.T) {
 		power        hcp.Power
 		stop, resume string // the reasons of the refusals
 	}{
-		"crashed": {func(t *testing.T, ref hcp.ProviderRef) { one.runBootSector(t, ref, panicCode, "") },
-			"crashed", hcp.PowerPaused, "invalid_state", "invalid_state"},
+		"crashed": {func(t *testing.T, ref hcp.ProviderRef) {
+			one.runBootSector(t, ref, panicCode, "<on_crash>preserve</on_crash>")
+		}, "crashed", hcp.PowerPaused, "invalid_state", "invalid_state"},
 		"asleep": {func(t *testing.T, ref hcp.ProviderRef) {
 			one.runBootSector(t, ref, sleepCode, "<pm><suspend-to-mem enabled='yes'/></pm>")
 		}, "pmsuspended", hcp.PowerPaused, "invalid_state", ""},
@@ -105,6 +108,20 @@ func TestAHaltedGuestIsReportedAndNotPoweredOff(t *testing.T) {
 			l.remove(s, ref)
 		})
 	}
+}
+
+// A guest hung after a kernel panic, and counted as running.
+func TestAGuestThatPanicsIsRebooted(t *testing.T) {
+	one, _ := hosts(t)
+	l := newLab(t, time.Minute, one)
+	s, ref := l.on(one)
+	l.start(s, ref)
+	one.runBootSector(t, ref, markBootCode+panicCode, "")
+	eventually(t, bootWithin, "the guest has booted twice", func() bool {
+		return strings.Count(one.sh(t, "cat", "/var/log/libvirt/qemu/"+s.Name+"-serial.log"), "\x01") >= 2
+	})
+	l.stop(s, ref)
+	l.remove(s, ref)
 }
 
 // Calls queued behind somebody else's job until they timed out, and nothing named the job.

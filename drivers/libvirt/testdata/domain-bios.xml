@@ -17,7 +17,7 @@
   <clock offset="utc"></clock>
   <on_poweroff>destroy</on_poweroff>
   <on_reboot>restart</on_reboot>
-  <on_crash>destroy</on_crash>
+  <on_crash>restart</on_crash>
   <devices>
     <disk type="file" device="disk">
       <driver name="qemu" type="qcow2" discard="unmap"></driver>
@@ -61,5 +61,6 @@
     <rng model="virtio">
       <backend model="random">/dev/urandom</backend>
     </rng>
+    <panic model="isa"></panic>
   </devices>
 </domain>
