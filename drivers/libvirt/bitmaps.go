@@ -35,9 +35,22 @@ type bitmapNote struct {
 	File string `xml:"file,attr"`
 	Host string `xml:"host,attr"`
 	Size uint64 `xml:"size,attr"`
+	// Tail reveals a shrink that was undone. It is read before the bitmap is added.
+	Tail qcow2.Tail `xml:"tail,attr,omitempty"`
 }
 
 type bitmapNotes []bitmapNote
+
+// vouchFor reports whether the notes match a bitmap of img, which is described by everything but its tail.
+func (notes bitmapNotes) vouchFor(bitmap bitmapNote, img *qcow2.Image) (bool, error) {
+	for _, n := range notes {
+		if bitmap.Tail = n.Tail; n == bitmap {
+			mayHaveShrunk, err := img.MayHaveShrunk(n.Tail)
+			return !mayHaveShrunk, err
+		}
+	}
+	return false, nil
+}
 
 // without drops the notes of a file, except for that of the bitmap keep.
 func (notes bitmapNotes) without(file, keep string) bitmapNotes {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/drivers/libvirt/internal/qcow2"
 )
 
 // exportNS is the namespace of the exportRecord. It is in the persistent definition, so it outlasts a shutdown.
@@ -56,6 +57,7 @@ type exportDisk struct {
 	// These are known only while the export starts.
 	source   block
 	capacity uint64
+	tail     qcow2.Tail
 }
 
 // copyPrefix starts the file names of a VM's copies.

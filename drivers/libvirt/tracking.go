@@ -57,11 +57,16 @@ func planBitmap(ctx context.Context, m *machine, notes bitmapNotes, disk *export
 	if !isQCOW2 {
 		return err
 	}
-	err = l.inspect(ctx, func(img *qcow2.Image) error {
-		disk.IsTracked = img.IsVersion3()
-		return nil
+	var isTrusted bool
+	err = l.inspect(ctx, func(img *qcow2.Image) (err error) {
+		if disk.tail, err = img.Tail(); err != nil || !img.IsVersion3() {
+			return err
+		}
+		disk.IsTracked = true
+		isTrusted, err = notes.vouchFor(bitmapNote{Name: disk.AskedSince, File: disk.source.file, Host: m.host.name, Size: disk.capacity}, img)
+		return err
 	})
-	if err != nil || !disk.IsTracked || !slices.Contains(notes, bitmapNote{disk.AskedSince, disk.source.file, m.host.name, disk.capacity}) {
+	if err != nil || !isTrusted {
 		return err
 	}
 	err = run(ctx, m.host, func(lv *golibvirt.Libvirt) error { return validateBitmap(lv, m.dom, disk.Target, disk.AskedSince) })
@@ -83,7 +88,7 @@ func noteExportBitmaps(ctx context.Context, p *place, r *exportRecord) error {
 	var added bitmapNotes
 	for _, c := range r.copies() {
 		if c.IsTracked {
-			added = append(added, bitmapNote{r.Point, c.source.file, p.host.name, c.capacity})
+			added = append(added, bitmapNote{r.Point, c.source.file, p.host.name, c.capacity, c.tail})
 		}
 	}
 	return changeBitmapNotes(ctx, p, func(notes bitmapNotes) bitmapNotes { return append(notes, added...) })
@@ -212,10 +217,13 @@ func (d *Driver) planStoppedBitmap(ctx context.Context, m *machine, l *diskLayer
 		if err != nil || !img.IsVersion3() || !tracksFiles {
 			return err
 		}
+		if note.Tail, err = img.Tail(); err != nil {
+			return err
+		}
 		l.point = newPoint()
 		i := slices.IndexFunc(bitmaps, func(b qcow2.Bitmap) bool { return b.Name == since })
-		if i < 0 || !slices.Contains(notes, note) {
-			return nil
+		if isTrusted, err := notes.vouchFor(note, img); i < 0 || !isTrusted {
+			return err
 		}
 		if l.dirty, err = img.Dirty(bitmaps[i]); err == nil {
 			l.since, l.isWhole = since, true

@@ -198,6 +198,29 @@ func TestOnlyChangesAreReadUnlessTheyAreInDoubt(t *testing.T) {
 	k.backUp("after a live resize", everything)
 }
 
+// QEMU's bitmap does not mark what a shrink removes, so the backups kept that data.
+func TestEverythingIsReadAfterAShrinkThatWasUndone(t *testing.T) {
+	k := newTracker(t, nil)
+	for _, isRunning := range []bool{false, true} {
+		k.write(1, 1)
+		k.write(1000, 2)
+		k.point = ""
+		k.backUp("before the shrink", everything)
+		k.stop(k.spec, k.ref)
+		k.source.sh(t, "sh", "-ec", `qemu-img resize --shrink $0 1000M; qemu-img resize $0 $1`,
+			"/var/lib/libvirt/hcp/"+string(k.spec.VM)+".qcow2", fmt.Sprint(k.spec.DiskGiB, "G"))
+		delete(k.want, 1000)
+		if isRunning {
+			k.start(k.spec, k.ref)
+		}
+		k.backUp("after the shrink", everything)
+		k.backUp("after that", anyChanges)
+		if !isRunning {
+			k.start(k.spec, k.ref)
+		}
+	}
+}
+
 func TestEverythingIsReadAfterARevertOrAMigration(t *testing.T) {
 	k := newTracker(t, nil)
 	snapshots := k.Driver.(drivers.Snapshotter)
