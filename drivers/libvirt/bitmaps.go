@@ -41,10 +41,10 @@ type bitmapNote struct {
 
 type bitmapNotes []bitmapNote
 
-// vouchFor reports whether the notes match a bitmap of img, which is described by everything but its tail.
+// vouchFor reports whether a bitmap has a note, and img has not shrunk since that was written.
 func (notes bitmapNotes) vouchFor(bitmap bitmapNote, img *qcow2.Image) (bool, error) {
 	for _, n := range notes {
-		if bitmap.Tail = n.Tail; n == bitmap {
+		if n.Name == bitmap.Name && n.File == bitmap.File && n.Host == bitmap.Host && n.Size == bitmap.Size {
 			mayHaveShrunk, err := img.MayHaveShrunk(n.Tail)
 			return !mayHaveShrunk, err
 		}

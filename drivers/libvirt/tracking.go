@@ -59,7 +59,10 @@ func planBitmap(ctx context.Context, m *machine, notes bitmapNotes, disk *export
 	}
 	var isTrusted bool
 	err = l.inspect(ctx, func(img *qcow2.Image) (err error) {
-		if disk.tail, err = img.Tail(); err != nil || !img.IsVersion3() {
+		if !img.IsVersion3() {
+			return nil
+		}
+		if disk.tail, err = img.Tail(); err != nil {
 			return err
 		}
 		disk.IsTracked = true
@@ -222,7 +225,10 @@ func (d *Driver) planStoppedBitmap(ctx context.Context, m *machine, l *diskLayer
 		}
 		l.point = newPoint()
 		i := slices.IndexFunc(bitmaps, func(b qcow2.Bitmap) bool { return b.Name == since })
-		if isTrusted, err := notes.vouchFor(note, img); i < 0 || !isTrusted {
+		if i < 0 {
+			return nil
+		}
+		if isTrusted, err := notes.vouchFor(note, img); !isTrusted {
 			return err
 		}
 		if l.dirty, err = img.Dirty(bitmaps[i]); err == nil {
