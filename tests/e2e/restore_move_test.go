@@ -114,9 +114,14 @@ func TestARestoredStoreKeepsTheTargetOfAFinishedMove(t *testing.T) {
 func TestARestoredStoreFindsATargetWhoseIDItNeverKnew(t *testing.T) {
 	t.Parallel()
 	m := startMoveWorld(t)
-	ok(t, m.target.Hang(t.Context(), simapi.OpCluster, 0)) // The job asks for the hosts before it chooses an ID.
+	// If a host is cordoned, the simulator's driver asks for the hosts before it chooses an ID.
+	asOperator(t, m.w, "host cordon host-1 --cluster second", hcp.ExitOK)
+	ok(t, m.target.Hang(t.Context(), simapi.OpCluster, 0))
 	id := harness.Accepted(t, m.w.Ops.Post("/v1/ops/vms/"+m.vm+"/move", "", v1.MoveRequest{ToCluster: "second"})).JobID
 	m.shell.backUpStore()
+	if n := machines(t, m.onTarget().w); n != 0 {
+		t.Fatalf("the job has not waited: the target has %d VMs", n)
+	}
 	_, err := m.target.Release(t.Context(), simapi.OpCluster)
 	ok(t, err)
 	m.Succeeds(t, id, time.Minute)
