@@ -22,6 +22,8 @@ import (
 type Prometheus struct {
 	t        testing.TB
 	url, dir string
+	// repeated has, for each rule whose last evaluation repeated an instant, the time of that evaluation.
+	repeated map[string]time.Time
 }
 
 // The scrape timeout cannot exceed the interval, and a scrape may wait two seconds for a readiness check.
@@ -131,22 +133,31 @@ func (p *Prometheus) Alerts() (alerts []Alert) {
 	var data struct {
 		Groups []struct {
 			Rules []struct {
-				Name, LastError string
-				Alerts          []Alert
+				Name, Query, LastError string
+				LastEvaluation         time.Time
+				Alerts                 []Alert
 			}
 		}
 	}
 	if err := p.get("rules", &data); err != nil {
 		p.t.Fatal(err)
 	}
+	repeated := map[string]time.Time{}
 	for _, g := range data.Groups {
 		for _, r := range g.Rules {
-			if r.LastError != "" {
+			// After a late tick, Prometheus can evaluate one instant twice. A faulty rule also fails at the next one.
+			key := r.Name + " " + r.Query
+			earlier, hasFailed := p.repeated[key]
+			switch isFirst := !hasFailed || earlier.Equal(r.LastEvaluation); {
+			case isFirst && strings.Contains(r.LastError, "duplicate sample for timestamp"):
+				repeated[key] = r.LastEvaluation
+			case r.LastError != "":
 				p.t.Fatalf("the rule %s failed: %s", r.Name, r.LastError)
 			}
 			alerts = append(alerts, r.Alerts...)
 		}
 	}
+	p.repeated = repeated
 	return alerts
 }
 
