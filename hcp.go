@@ -402,6 +402,7 @@ const (
 	CodeVerificationFailed      = hcp.CodeVerificationFailed
 	ConditionCrashed            = hcp.ConditionCrashed
 	ConditionDependencyFailing  = hcp.ConditionDependencyFailing
+	ConditionGuestPanicked      = hcp.ConditionGuestPanicked
 	ConditionHAError            = hcp.ConditionHAError
 	ConditionIOError            = hcp.ConditionIOError
 	ConditionNotEvaluated       = hcp.ConditionNotEvaluated
@@ -728,6 +729,7 @@ const (
 	ReasonNoGPU                 = hcp.ReasonNoGPU
 	ReasonNoTargetHost          = hcp.ReasonNoTargetHost
 	ReasonNotGoverned           = hcp.ReasonNotGoverned
+	ReasonPanicsRepeatedly      = hcp.ReasonPanicsRepeatedly
 	ReasonSuperseded            = hcp.ReasonSuperseded
 	ReasonZoneAway              = hcp.ReasonZoneAway
 	ResidueDisk                 = hcp.ResidueDisk

@@ -194,6 +194,8 @@ type Observation struct {
 	HAFailed bool
 	// Crashed is set if the machine is off because its process died or its guest panicked.
 	Crashed bool
+	// PanickedAt is when the driver last heard of a kernel panic that the machine has outlived. It is zero if it knows of none.
+	PanickedAt time.Time
 	// HostBoot is the current boot of the machine's host. Get and Inventory report the same.
 	HostBoot hcp.HostBoot
 	// StoppedByHost is set if the machine is off because its host shut it down in order to

@@ -138,7 +138,8 @@ func needsRestart(vm hcp.VM, o drivers.Observation) bool {
 
 func needsNotice(vm hcp.VM, o drivers.Observation, at time.Time) bool {
 	return o.Power != vm.Power || o.IOError || o.HAFailed || len(vm.Conditions) > 0 || wantsReconcile(vm) ||
-		vm.AutoRestart && NextRun(vm.LastRun, o) != vm.LastRun || vm.HasDriftToReport(new(ObservedOf(o, at)))
+		o.PanickedAt.After(vm.PanickedAt) || vm.AutoRestart && NextRun(vm.LastRun, o) != vm.LastRun ||
+		vm.HasDriftToReport(new(ObservedOf(o, at)))
 }
 
 // wantsReconcile reports whether the VM's actor may do something about its power.

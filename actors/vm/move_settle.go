@@ -35,6 +35,7 @@ func (t *turn) switched() {
 	vm.ClearCondition("missing")
 	vm.ClearCondition(hcp.ConditionIOError)
 	vm.ClearCondition(hcp.ConditionCrashed)
+	vm.ClearCondition(hcp.ConditionGuestPanicked)
 	vm.ClearCondition(hcp.ConditionHAError)
 	vm.Generation++
 	t.Commit.DropObserved = append(t.Commit.DropObserved, vm.ID)

@@ -38,6 +38,7 @@ func (t *turn) noteObservation(o drivers.Observation) {
 		vm.SetCondition(hcp.Condition{Type: hcp.ConditionCrashed, Reason: hcp.JobTriggerCrash, Since: t.Now,
 			Message: "the VM crashed: its process on the host was killed or failed, or its guest panicked"})
 	}
+	t.notePanic(o)
 	if o.HAFailed {
 		vm.SetCondition(hcp.Condition{Type: hcp.ConditionHAError, Reason: "start_failed", Since: t.Now,
 			Message: "the hypervisor's high availability (HA) has given up on the VM; ask the operator to " + hcp.HAErrorRemedy})

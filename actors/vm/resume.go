@@ -96,6 +96,7 @@ func (c *Core) Observe(st State, n Notice, now time.Time) Decision {
 		vm.ClearCondition("missing")
 		t.noteObservation(*n.Seen)
 		isNew := n.Seen.Power != vm.Power || vm.LastRun != t.old.LastRun || !slices.Equal(vm.Conditions, t.old.Conditions)
+		isNew = isNew || !vm.PanickedAt.Equal(t.old.PanickedAt)
 		if isNew {
 			vm.Power, vm.PowerAt = n.Seen.Power, n.At
 		}

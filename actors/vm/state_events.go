@@ -46,6 +46,10 @@ func (t *turn) stateEvents() {
 		change.Reason = hcp.ConditionHAError
 		t.effect(hcp.EventResourceUpdated, job, change)
 	}
+	if vm.HasCondition(hcp.ConditionGuestPanicked) && !t.old.HasCondition(hcp.ConditionGuestPanicked) {
+		change.Reason = hcp.ConditionGuestPanicked
+		t.effect(hcp.EventResourceUpdated, job, change)
+	}
 	if vm.Power != t.old.Power && vm.HasCondition("missing") && vm.Power == hcp.PowerUnknown {
 		change.Reason = "missing"
 		t.effect(hcp.EventVMUnknown, job, change)

@@ -80,6 +80,10 @@ func (c Condition) Health() Health {
 		if c.Reason == "requests_refused" {
 			return HealthFailing
 		}
+	case ConditionGuestPanicked:
+		if c.Reason == ReasonPanicsRepeatedly {
+			return HealthFailing
+		}
 	}
 	return HealthDegraded
 }

@@ -112,6 +112,8 @@ type VM struct {
 	AutoRestart  bool        `json:"auto_restart,omitempty"`
 	AutoRestarts []time.Time `json:"auto_restarts,omitempty"` // the recent attempts, oldest first
 	LastRun      LastRun     `json:"last_run,omitzero"`
+	// PanickedAt is the time of the guest's last kernel panic that HCP has counted.
+	PanickedAt time.Time `json:"panicked_at,omitzero"`
 
 	// ISO is in the VM's drive, and PendingISO is what an unfinished job inserts. Both keep their image from being
 	// deleted, and are replaced and never changed.
@@ -263,20 +265,6 @@ type Condition struct {
 	Message string    `json:"message"`
 	Since   time.Time `json:"since"`
 }
-
-// ConditionIOError is the type of the condition of a VM that the hypervisor has paused because its
-// storage is full or failing.
-const ConditionIOError = "io_error"
-
-// ConditionCrashed is the type of the condition of a VM that is off because it crashed.
-const ConditionCrashed = "crashed"
-
-// ConditionHAError is the type of the condition of a VM that the hypervisor's high availability has given up on.
-// It is also the reason of the errors that follow from that.
-const ConditionHAError = "ha_error"
-
-// HAErrorRemedy says how an operator ends ConditionHAError.
-const HAErrorRemedy = "run hcpctl vm ha disable, correct the cause, start the VM, and enable HA again"
 
 // Sealed is ciphertext. It marshals to base64 and cannot print.
 type Sealed []byte

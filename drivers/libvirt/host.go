@@ -23,6 +23,7 @@ type host struct {
 	stats   *link
 	facts   *factCache
 	agents  *agentCache
+	panics  panicLog
 	screens screenPasswords
 	watched atomic.Int32 // event connections that live
 	owners  owners

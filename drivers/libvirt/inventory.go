@@ -78,7 +78,7 @@ func observe(h *host, dom golibvirt.Domain, f facts, state, reason int32) driver
 		Ref: hcp.ProviderRef{ID: formatUUID(dom.UUID), Host: h.name}, VM: f.mark.ID, Name: dom.Name,
 		Power: powerOf(state, reason), VCPUs: f.vcpus, MemoryMiB: f.memoryMiB, DiskGiB: f.diskGiB, Disks: f.disks,
 		Installation: f.mark.Installation, IOError: state == statePaused && reason == pausedIOError, Retired: f.retired != nil,
-		Crashed: state == stateShutoff && reason == shutoffCrashed,
+		Crashed: state == stateShutoff && reason == shutoffCrashed, PanickedAt: h.panics.last(dom.UUID),
 	}
 }
 

@@ -2,12 +2,14 @@ package libvirt_test
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -116,11 +118,23 @@ func TestAGuestThatPanicsIsRebooted(t *testing.T) {
 	l := newLab(t, time.Minute, one)
 	s, ref := l.on(one)
 	l.start(s, ref)
+	ctx, stopWatching := context.WithCancel(t.Context())
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer stopWatching()
+	watching.Go(func() { _ = l.Driver.(*libvirt.Driver).Watch(ctx, func(hcp.VMID) {}) })
+	if at := l.get(ref).PanickedAt; !at.IsZero() {
+		t.Errorf("a new guest has panicked at %v", at)
+	}
 	one.runBootSector(t, ref, markBootCode+panicCode, "")
 	eventually(t, bootWithin, "the guest has booted twice", func() bool {
 		return strings.Count(one.sh(t, "cat", "/var/log/libvirt/qemu/"+s.Name+"-serial.log"), "\x01") >= 2
 	})
+	eventually(t, time.Minute, "the panic is reported", func() bool { return !l.get(ref).PanickedAt.IsZero() })
+	first := l.get(ref).PanickedAt
+	eventually(t, bootWithin, "a scan reports the next one", func() bool { return l.listed(ref).PanickedAt.After(first) })
 	l.stop(s, ref)
+	eventually(t, time.Minute, "a stop ends the report", func() bool { return l.get(ref).PanickedAt.IsZero() })
 	l.remove(s, ref)
 }
 

@@ -128,6 +128,7 @@ func (d *Driver) event(h *host, e golibvirt.DomainEventLifecycleMsg, box *mailbo
 	if golibvirt.DomainEventType(e.Event) == golibvirt.DomainEventStopped {
 		h.agents.drop(e.Dom.UUID)
 	}
+	h.panics.note(e, d.now())
 	switch id, ok := hcp.VMIDFromUUID(formatUUID(e.Dom.UUID)); {
 	case known && f.mark.ID != "":
 		box.put(f.mark.ID)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
@@ -121,6 +122,9 @@ func (d *Driver) observe(m simapi.Machine) drivers.Observation {
 		VCPUs: m.VCPUs, MemoryMiB: m.MemoryMiB, DiskGiB: m.DiskGiB, Disks: 1 + len(m.Volumes), Locked: m.Lock != nil, At: d.now(),
 		Installation: m.Installation, HostBoot: hcp.HostBoot{ID: m.HostBoot},
 		IOError: m.IOError, HAManaged: m.HAManaged, StoppedByHost: m.StoppedByHost, Retired: m.Retired,
+	}
+	if m.PanickedAt != 0 {
+		o.PanickedAt = time.UnixMilli(m.PanickedAt)
 	}
 	if m.Lock != nil {
 		o.LockedBy = "task " + m.Lock.Task + " (" + string(m.Lock.Op) + ")"

@@ -181,14 +181,14 @@ func simOOB(a *command.App) *cobra.Command {
 		Args: a.WantArgs(1, 2, "verb and, for most verbs, a VM"),
 		Long: "Change the hypervisor directly, bypassing HCP. VERB is create, delete, start, stop, unmark, set_cpu, add_disk, migrate, " +
 			"io_error (pause the VM as after a failed write), enable_ha, host_stop (shut the VM down as its host does before a reboot), " +
-			"recycle (delete the VM and give an unmanaged VM its " +
+			"panic (reboot it as after a kernel panic), recycle (delete the VM and give an unmanaged VM its " +
 			"provider ID) or lose_image (takes --image instead of a VM). VM is an HCP VM ID or a provider ID. Prints the affected provider IDs.",
 		Example: command.Examples(command.Example("Delete a VM directly on the hypervisor", "sim oob delete vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071"),
 			command.Example("Create ten unmanaged VMs", "sim oob create --name stranger --count 10")),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				return []string{"create", "delete", "start", "stop", "unmark", "set_cpu", "add_disk", "migrate", "recycle", "lose_image",
-					"io_error", "enable_ha", "host_stop"}, cobra.ShellCompDirectiveNoFileComp
+					"io_error", "enable_ha", "host_stop", "panic"}, cobra.ShellCompDirectiveNoFileComp
 			}
 			return a.Complete(cmd, simMachines(a), args, prefix)
 		},

@@ -63,6 +63,7 @@ type DownRequest struct {
 //	move_volume {volume, vm?}: detach it, and attach it to the VM if one is given
 //	lose_image {image}                 io_error {vm}: pause it as after a failed write
 //	enable_ha {vm}                     host_stop {vm}: its host shuts it down before a reboot
+//	panic {vm}: its kernel panics, and the hypervisor reboots it
 //	disk {vm or volume, content?}: return the content of a boot disk or volume, after replacing it if one is given
 type OOBRequest struct {
 	Verb      string `json:"verb"`

@@ -38,6 +38,7 @@ type Machine struct {
 	IOError       bool   `json:"io_error,omitempty"`        // paused because a write failed
 	HAManaged     bool   `json:"ha_managed,omitempty"`      // under the hypervisor's high availability
 	StoppedByHost bool   `json:"stopped_by_host,omitempty"` // shut down by its host before a reboot
+	PanickedAt    int64  `json:"panicked_at,omitempty"`     // ms; of the guest's last kernel panic
 
 	Pool string `json:"pool,omitempty"` // of the boot disk, once it has been migrated
 

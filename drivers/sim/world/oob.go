@@ -24,8 +24,9 @@ func (w *World) OOB(r simapi.OOBRequest) (simapi.OOBAnswer, *simapi.Error) {
 	}
 	m := w.lookup(r.VM)
 	if !slices.Contains([]string{"delete", "start", "stop", "set_cpu", "add_disk", "migrate", "unmark", "recycle",
-		"io_error", "enable_ha", "host_stop"}, r.Verb) {
-		return simapi.OOBAnswer{}, simapi.Errorf(simapi.CodeBadRequest, "verb %q is unknown; use create, delete, start, stop, set_cpu, add_disk, migrate, unmark, recycle, io_error, enable_ha, host_stop or lose_image", r.Verb)
+		"io_error", "enable_ha", "host_stop", "panic"}, r.Verb) {
+		return simapi.OOBAnswer{}, simapi.Errorf(simapi.CodeBadRequest, "verb %q is unknown; use create, delete, start, stop, "+
+			"set_cpu, add_disk, migrate, unmark, recycle, io_error, enable_ha, host_stop, panic or lose_image", r.Verb)
 	}
 	if m == nil {
 		return simapi.OOBAnswer{}, simapi.Errorf(simapi.CodeNotFound, "there is no VM with marker or ID %q", r.VM)
@@ -56,6 +57,12 @@ func (w *World) oob(r simapi.OOBRequest, m *machine) *simapi.Error {
 		}
 		w.setPower(m, simapi.Paused)
 		m.IOError = true
+	case "panic":
+		if m.Power != simapi.Running {
+			return simapi.Errorf(simapi.CodeNotRunning, "VM %s is %s", m.ID, m.Power)
+		}
+		m.PanickedAt = w.now
+		w.boot(m)
 	case "enable_ha":
 		m.HAManaged = true
 	case "set_cpu":

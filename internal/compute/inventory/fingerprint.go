@@ -30,11 +30,12 @@ func fingerprint(o drivers.Observation) uint64 {
 		texts [8]string
 		sizes [4]int
 		flags [7]bool
-		boot  int64
+		times [2]int64
 	}{
 		[...]string{o.Ref.ID, o.Ref.Host, string(o.VM), o.Name, string(o.Power), o.Installation, o.LockedBy, o.HostBoot.ID},
 		[...]int{o.VCPUs, o.MemoryMiB, o.DiskGiB, o.Disks},
 		[...]bool{o.Locked, o.IOError, o.HAManaged, o.HAFailed, o.Crashed, o.StoppedByHost, o.Retired},
-		o.HostBoot.At.Truncate(time.Minute).Unix(), // HostBoot.Follows also ignores differences below a minute.
+		// HostBoot.Follows also ignores differences below a minute.
+		[...]int64{o.HostBoot.At.Truncate(time.Minute).Unix(), o.PanickedAt.UnixMilli()},
 	}, o.Addresses...)
 }
