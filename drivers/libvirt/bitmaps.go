@@ -41,15 +41,12 @@ type bitmapNote struct {
 
 type bitmapNotes []bitmapNote
 
-// vouchFor reports whether a bitmap has a note, and img has not shrunk since that was written.
-func (notes bitmapNotes) vouchFor(bitmap bitmapNote, img *qcow2.Image) (bool, error) {
-	for _, n := range notes {
-		if n.Name == bitmap.Name && n.File == bitmap.File && n.Host == bitmap.Host && n.Size == bitmap.Size {
-			mayHaveShrunk, err := img.MayHaveShrunk(n.Tail)
-			return !mayHaveShrunk, err
-		}
-	}
-	return false, nil
+// find returns the note that matches a bitmap in everything but its tail, or nil.
+func (notes bitmapNotes) find(bitmap bitmapNote) *bitmapNote {
+	return first(notes, func(n bitmapNote) bool {
+		bitmap.Tail = n.Tail
+		return n == bitmap
+	})
 }
 
 // without drops the notes of a file, except for that of the bitmap keep.

@@ -74,18 +74,73 @@ func (d *Driver) startListing(ctx context.Context, m *machine, lists *exportReco
 }
 
 // withListedChanges adds the changes to the whole copy of a disk.
-func (d *Driver) withListedChanges(ctx context.Context, whole diskLayer, r *exportRecord, disk exportDisk) (diskLayer, error) {
-	list, err := d.exportLayer(ctx, whole.host, r, disk.list())
-	if err != nil {
-		return whole, err
-	}
-	err = list.inspect(ctx, func(img *qcow2.Image) (err error) {
-		whole.dirty, err = img.Written()
-		whole.isWhole = err == nil
-		return err
-	})
+func (d *Driver) withListedChanges(ctx context.Context, whole diskLayer, r *exportRecord, disk exportDisk) (_ diskLayer, err error) {
+	whole.dirty, whole.isWhole, err = d.rangesOf(ctx, whole.host, r, disk.list())
 	if !whole.isWhole {
 		whole.since = ""
 	}
 	return whole, err
+}
+
+// rangesOf returns the ranges in a copy that has only changes.
+func (d *Driver) rangesOf(ctx context.Context, h *host, r *exportRecord, disk exportDisk) (dirty []qcow2.Range, isListed bool, _ error) {
+	l, err := d.exportLayer(ctx, h, r, disk)
+	if err != nil {
+		return nil, false, err
+	}
+	err = l.inspect(ctx, func(img *qcow2.Image) (err error) {
+		dirty, err = img.Written()
+		isListed = err == nil
+		return err
+	})
+	return dirty, isListed, err
+}
+
+// dropDoubtedChanges reports isLost if a copy may lack what a shrink has removed. That can be decided only after the job,
+// which reveals the changes. The export that starts next then reads everything.
+func (d *Driver) dropDoubtedChanges(ctx context.Context, m *machine, r *exportRecord) (isLost bool, _ error) {
+	notes, err := readBitmapNotes(ctx, m.place)
+	if err != nil {
+		return false, err
+	}
+	for i, disk := range r.Disks {
+		if disk.File == "" || disk.Since == "" {
+			continue
+		}
+		switch isDoubted, err := d.mayHaveShrunk(ctx, m, r, disk, notes); {
+		case err != nil:
+			return false, surelyNotRead(err)
+		case isDoubted && r.IsWhole:
+			r.Disks[i].Since = ""
+		case isDoubted:
+			err := changeBitmapNotes(ctx, m.place, func(bitmapNotes) bitmapNotes { return nil })
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+func (d *Driver) mayHaveShrunk(ctx context.Context, m *machine, r *exportRecord, disk exportDisk, notes bitmapNotes) (bool, error) {
+	b := first(m.blocks, func(b block) bool { return b.target == disk.Target })
+	earlier := first(notes, func(n bitmapNote) bool { return b != nil && n.File == b.file && n.Name == disk.Since })
+	if earlier == nil {
+		return true, nil
+	}
+	if r.IsWhole {
+		disk = disk.list()
+	}
+	dirty, isListed, err := d.rangesOf(ctx, m.host, r, disk)
+	if !isListed {
+		return true, err
+	}
+	source, isFound, err := qcow2File(ctx, m.host, *b)
+	if !isFound {
+		return true, err
+	}
+	isDoubted := true
+	err = source.inspect(ctx, func(img *qcow2.Image) (err error) {
+		isDoubted, err = img.MayHaveShrunk(earlier.Tail, dirty)
+		return err
+	})
+	return isDoubted, err
 }

@@ -78,6 +78,9 @@ func (d *Driver) continueExport(ctx context.Context, m *machine, r *exportRecord
 		return task, false, err
 	}
 	if r.State != exportComplete {
+		if isLost, err := d.dropDoubtedChanges(ctx, m, r); isLost || err != nil {
+			return task, isLost, err
+		}
 		r.State = exportComplete
 		if err := writeExportRecord(ctx, m.place, r); err != nil {
 			return task, false, err

@@ -57,19 +57,16 @@ func planBitmap(ctx context.Context, m *machine, notes bitmapNotes, disk *export
 	if !isQCOW2 {
 		return err
 	}
-	var isTrusted bool
 	err = l.inspect(ctx, func(img *qcow2.Image) (err error) {
 		if !img.IsVersion3() {
 			return nil
 		}
-		if disk.tail, err = img.Tail(); err != nil {
-			return err
-		}
-		disk.IsTracked = true
-		isTrusted, err = notes.vouchFor(bitmapNote{Name: disk.AskedSince, File: disk.source.file, Host: m.host.name, Size: disk.capacity}, img)
+		disk.tail, err = img.Tail()
+		disk.IsTracked = err == nil
 		return err
 	})
-	if err != nil || !isTrusted {
+	asked := bitmapNote{Name: disk.AskedSince, File: disk.source.file, Host: m.host.name, Size: disk.capacity}
+	if err != nil || !disk.IsTracked || notes.find(asked) == nil {
 		return err
 	}
 	err = run(ctx, m.host, func(lv *golibvirt.Libvirt) error { return validateBitmap(lv, m.dom, disk.Target, disk.AskedSince) })
@@ -225,14 +222,17 @@ func (d *Driver) planStoppedBitmap(ctx context.Context, m *machine, l *diskLayer
 		}
 		l.point = newPoint()
 		i := slices.IndexFunc(bitmaps, func(b qcow2.Bitmap) bool { return b.Name == since })
-		if i < 0 {
+		earlier := notes.find(note)
+		if i < 0 || earlier == nil {
 			return nil
 		}
-		if isTrusted, err := notes.vouchFor(note, img); !isTrusted {
+		dirty, err := img.Dirty(bitmaps[i])
+		if err != nil {
 			return err
 		}
-		if l.dirty, err = img.Dirty(bitmaps[i]); err == nil {
-			l.since, l.isWhole = since, true
+		mayHaveShrunk, err := img.MayHaveShrunk(earlier.Tail, dirty)
+		if !mayHaveShrunk {
+			l.since, l.dirty, l.isWhole = since, dirty, true
 		}
 		return err
 	})

@@ -201,21 +201,26 @@ func TestOnlyChangesAreReadUnlessTheyAreInDoubt(t *testing.T) {
 // QEMU's bitmap does not mark what a shrink removes, so the backups kept that data.
 func TestEverythingIsReadAfterAShrinkThatWasUndone(t *testing.T) {
 	k := newTracker(t, nil)
-	for _, isRunning := range []bool{false, true} {
+	for _, c := range []struct{ isRunning, compares bool }{{false, false}, {true, false}, {true, true}} {
 		k.write(1, 1)
 		k.write(1000, 2)
-		k.point = ""
+		k.io("write -P 3 1010M 8M")
+		for mib := range int64(8) {
+			k.want[1010+mib] = 3
+		}
+		k.point, k.compares = "", false
 		k.backUp("before the shrink", everything)
 		k.stop(k.spec, k.ref)
-		k.source.sh(t, "sh", "-ec", `qemu-img resize --shrink $0 1000M; qemu-img resize $0 $1`,
+		k.source.sh(t, "sh", "-ec", `qemu-img resize --shrink $0 1000M; qemu-img resize $0 $1; qemu-io -c 'write -P 3 1010M 8M' $0`,
 			"/var/lib/libvirt/hcp/"+string(k.spec.VM)+".qcow2", fmt.Sprint(k.spec.DiskGiB, "G"))
 		delete(k.want, 1000)
-		if isRunning {
+		if c.isRunning {
 			k.start(k.spec, k.ref)
 		}
+		k.compares = c.compares
 		k.backUp("after the shrink", everything)
 		k.backUp("after that", anyChanges)
-		if !isRunning {
+		if !c.isRunning {
 			k.start(k.spec, k.ref)
 		}
 	}
@@ -294,4 +299,37 @@ func TestOnlyChangesOfAnRBDImageAreRead(t *testing.T) {
 	_, err := k.Delete(k.ctx, tok(k.spec.VM, "delete"), k.ref)
 	k.must(err, "delete the VM")
 	k.deleteVolume(volume)
+}
+
+// Unlike QEMU's bitmap, Ceph's difference has what a shrink has removed, also from the parent of a clone.
+func TestAnRBDImageIsRightAfterAShrinkThatWasUndone(t *testing.T) {
+	ceph := newCephLab(t)
+	k := newTracker(t, map[string]string{"rbd_pools": "ceph"})
+	volume := k.createRBDVolume()
+	k.must(k.attach(k.spec, k.ref, volume), "attach")
+	k.ctx, k.volume, k.device = k.with(volume), volume.Name, "virtio-disk1"
+	for _, mib := range []int64{1, 500, 900, 903, 1000} {
+		k.write(mib, 1)
+	}
+	k.stop(k.spec, k.ref)
+	image := "vms/" + strings.Fields(ceph.leftovers(t)[0])[0]
+	shrinkAndGrow := func(mib int64) {
+		ceph.Exec(t, "sh", "-ec", `rbd resize --no-progress --allow-shrink -s $1 $0; rbd resize --no-progress -s 1G $0`, image, fmt.Sprint(mib))
+		maps.DeleteFunc(k.want, func(at int64, _ byte) bool { return at >= mib })
+	}
+	k.backUp("at first", everything)
+	shrinkAndGrow(902)
+	k.backUp("after a shrink", anyChanges)
+
+	ceph.Exec(t, "sh", "-ec", `rbd mv $0 vms/parent; rbd snap create vms/parent@base
+		rbd clone --rbd_default_clone_format=2 vms/parent@base $0`, image)
+	k.backUp("as a clone", everything)
+	shrinkAndGrow(400)
+	k.backUp("after a shrink of the clone", anyChanges)
+	k.backUp("after that", 0)
+
+	_, err := k.Delete(k.ctx, tok(k.spec.VM, "delete"), k.ref)
+	k.must(err, "delete the VM")
+	k.deleteVolume(volume)
+	ceph.Exec(t, "sh", "-ec", "rbd snap purge vms/parent; rbd rm vms/parent")
 }

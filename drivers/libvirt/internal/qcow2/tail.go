@@ -1,56 +1,126 @@
 package qcow2
 
 import (
-	"strconv"
+	"fmt"
+	"slices"
 	"strings"
 )
 
-// tailClusters is so many that a guest is unlikely to write all of them again.
-const tailClusters = 64
+// A shrink removes the end of a disk without marking that in a bitmap, even if the disk then grows to its former size.
+// So the changes are complete only if the last cluster that had content and is not dirty is still where it was.
 
-// Tail lists the numbers of the last clusters that an image has. A minus marks those that are zeros.
-// A shrink removes them without marking that in a bitmap, whereas a guest's discard leaves zeros.
+const (
+	// tailExtents is so many that a guest seldom writes all of them again, which leaves no proof.
+	tailExtents = 128
+	// entryCopied changes with the snapshots of an image.
+	entryCopied = 1 << 63
+	extentForm  = "%x:%x:%x"
+)
+
+// Tail lists the last extents of an image's own data, and the last ones that it leaves to its backing file.
 type Tail string
+
+// extent is a row of clusters that follow each other in the file too. entry is that of the first, or 0 for the backing file.
+type extent struct {
+	first, count int64
+	entry        uint64
+}
+
+// extents is in descending order. It has all extents of its kind unless it has tailExtents.
+type extents []extent
+
+func (img *Image) entryIn(e extent, cluster int64) uint64 {
+	if e.entry == 0 {
+		return 0
+	}
+	return e.entry + uint64(cluster-e.first)<<img.ClusterBits
+}
+
+// prepend adds a cluster that precedes those of a list, unless that is full.
+func (img *Image) prepend(list extents, cluster int64, entry uint64) extents {
+	added := extent{cluster, 1, entry}
+	switch last := len(list) - 1; {
+	case len(list) == tailExtents:
+		return list
+	case last >= 0 && list[last].first == cluster+1 && list[last].entry == img.entryIn(added, cluster+1):
+		added.count += list[last].count
+		list = list[:last]
+	}
+	return append(list, added)
+}
 
 // Tail reads the end of the image.
 func (img *Image) Tail() (Tail, error) {
-	var clusters []string
-	for n := (img.DiskBytes() - 1) >> img.ClusterBits; n >= 0 && len(clusters) < tailClusters; n-- {
-		entry, err := img.entry(n << img.ClusterBits)
-		switch {
+	var own, inherited extents
+	isDone := func() bool { return len(own) == tailExtents && (len(inherited) == tailExtents || !img.HasBacking()) }
+	for cluster := (img.DiskBytes() - 1) >> img.ClusterBits; cluster >= 0 && !isDone(); cluster-- {
+		switch entry, err := img.entry(cluster << img.ClusterBits); {
 		case err != nil:
 			return "", err
 		case hasData(entry):
-			clusters = append(clusters, strconv.FormatInt(n, 10))
-		case isPresent(entry):
-			clusters = append(clusters, "-"+strconv.FormatInt(n, 10))
+			own = img.prepend(own, cluster, entry&^entryCopied)
+		case !isPresent(entry) && img.HasBacking():
+			inherited = img.prepend(inherited, cluster, 0)
 		}
 	}
-	return Tail(strings.Join(clusters, " ")), nil
+	var fields []string
+	for _, e := range slices.Concat(own, inherited) {
+		fields = append(fields, fmt.Sprintf(extentForm, e.first, e.count, e.entry))
+	}
+	return Tail(strings.Join(fields, " ")), nil
 }
 
-// MayHaveShrunk reports whether the image has lost its earlier tail, although it may have grown to the same size again.
-func (img *Image) MayHaveShrunk(earlier Tail) (bool, error) {
-	var kept, zeroed int
-	for cluster := range strings.FieldsSeq(string(earlier)) {
-		number, wasZeros := strings.CutPrefix(cluster, "-")
-		n, err := strconv.ParseUint(number, 10, 64)
-		if err != nil || n >= (img.Size+uint64(img.clusterBytes())-1)>>img.ClusterBits {
+// MayHaveShrunk reports whether the image may have lost content outside of dirty, its ascending changes since an earlier tail.
+func (img *Image) MayHaveShrunk(earlier Tail, dirty []Range) (bool, error) {
+	var own, inherited extents
+	for field := range strings.FieldsSeq(string(earlier)) {
+		var e extent
+		switch _, err := fmt.Sscanf(field, extentForm, &e.first, &e.count, &e.entry); {
+		case err != nil || e.first < 0 || e.count > (img.DiskBytes()-1)>>img.ClusterBits+1-e.first:
 			return true, nil
-		}
-		entry, err := img.entry(int64(n << img.ClusterBits))
-		switch {
-		case err != nil || !isPresent(entry):
-			return true, err
-		case wasZeros:
-		case hasData(entry):
-			kept++
+		case e.entry == 0:
+			inherited = append(inherited, e)
 		default:
-			zeroed++
+			own = append(own, e)
 		}
 	}
-	// When an overlay grows over data of its backing file, QEMU fills all new space with zeros, as if it was discarded.
-	return img.HasBacking() && zeroed > kept, nil
+	// Both are needed. Where the disk grows again, QEMU writes zeros only if the backing file reaches that far.
+	for _, list := range []extents{own, inherited} {
+		if isKept, err := img.hasKept(list, dirty); !isKept {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+func (img *Image) hasKept(list extents, dirty []Range) (bool, error) {
+	for _, e := range list {
+		for cluster := e.first + e.count - 1; cluster >= e.first; cluster-- {
+			at := Range{cluster << img.ClusterBits, img.clusterBytes()}
+			if overlaps(dirty, at) {
+				continue
+			}
+			entry, err := img.entry(at.Offset)
+			if e.entry == 0 && hasData(entry) { // A running QEMU had not yet stored this entry.
+				continue
+			}
+			return err == nil && entry&^entryCopied == img.entryIn(e, cluster), err
+		}
+	}
+	return len(list) < tailExtents, nil
+}
+
+func overlaps(ascending []Range, r Range) bool {
+	_, isFound := slices.BinarySearchFunc(ascending, r, func(a, b Range) int {
+		switch {
+		case a.end() <= b.Offset:
+			return -1
+		case a.Offset >= b.end():
+			return 1
+		}
+		return 0
+	})
+	return isFound
 }
 
 // hasData follows the order of locate: in a compressed cluster's entry, the zero flag is part of the offset.
