@@ -22,12 +22,12 @@ func (t *turn) notePanic(o drivers.Observation) {
 	isLooping := slices.ContainsFunc(vm.Conditions, func(c hcp.Condition) bool {
 		return c.Type == hcp.ConditionGuestPanicked && c.Reason == hcp.ReasonPanicsRepeatedly
 	})
-	isOver := o.Power == hcp.PowerStopped || t.Now.Sub(vm.PanickedAt) >= panicWindow
-	if gap := o.PanickedAt.Sub(vm.PanickedAt); gap > 0 && (!isLooping || isOver || gap >= panicStep) {
+	isOver := func() bool { return o.Power == hcp.PowerStopped || t.Now.Sub(vm.PanickedAt) >= panicWindow }
+	if gap := o.PanickedAt.Sub(vm.PanickedAt); gap > 0 && (!isLooping || isOver() || gap >= panicStep) {
 		vm.PanickedAt = o.PanickedAt
 		vm.SetCondition(panicCondition(vm.HasCondition(hcp.ConditionGuestPanicked) && gap < panicWindow, t.Now))
 	}
-	if o.Power == hcp.PowerStopped || t.Now.Sub(vm.PanickedAt) >= panicWindow {
+	if isOver() {
 		vm.ClearCondition(hcp.ConditionGuestPanicked)
 	}
 }
