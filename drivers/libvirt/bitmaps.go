@@ -49,6 +49,14 @@ func (notes bitmapNotes) find(bitmap bitmapNote) *bitmapNote {
 	})
 }
 
+// distrusted makes the notes match no disk. They stay, because a running QEMU's bitmaps are removed by their names.
+func (notes bitmapNotes) distrusted() bitmapNotes {
+	for i := range notes {
+		notes[i].Size = 0
+	}
+	return notes
+}
+
 // without drops the notes of a file, except for that of the bitmap keep.
 func (notes bitmapNotes) without(file, keep string) bitmapNotes {
 	return slices.DeleteFunc(notes, func(n bitmapNote) bool { return n.File == file && n.Name != keep })

@@ -113,7 +113,7 @@ func (d *Driver) dropDoubtedChanges(ctx context.Context, m *machine, r *exportRe
 		case isDoubted && r.IsWhole:
 			r.Disks[i].Since = ""
 		case isDoubted:
-			err := changeBitmapNotes(ctx, m.place, func(bitmapNotes) bitmapNotes { return nil })
+			err := changeBitmapNotes(ctx, m.place, bitmapNotes.distrusted)
 			return err == nil, err
 		}
 	}

@@ -220,9 +220,11 @@ func TestEverythingIsReadAfterAShrinkThatWasUndone(t *testing.T) {
 		k.compares = c.compares
 		k.backUp("after the shrink", everything)
 		k.backUp("after that", anyChanges)
-		if !c.isRunning {
-			k.start(k.spec, k.ref)
+		if c.isRunning {
+			k.stop(k.spec, k.ref)
 		}
+		k.hasBitmaps(1)
+		k.start(k.spec, k.ref)
 	}
 }
 
