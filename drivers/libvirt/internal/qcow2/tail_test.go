@@ -13,7 +13,9 @@ func TestTheTailRevealsAShrinkThatWasUndone(t *testing.T) {
 		regrow  = "\nqemu-img resize d.qcow2 64M\n"
 		shrink  = "qemu-img resize --shrink d.qcow2 "
 	)
-	io := func(commands ...string) string { return "qemu-io -c '" + strings.Join(commands, "' -c '") + "' d.qcow2\n" }
+	io := func(commands ...string) string {
+		return "qemu-io -c '" + strings.Join(commands, "' -c '") + "' d.qcow2\n"
+	}
 	var apart []string
 	for i := range tailExtents {
 		apart = append(apart, fmt.Sprintf("write %dk 64k", 48<<10+128*i))
