@@ -41,18 +41,18 @@ type bitmapNote struct {
 
 type bitmapNotes []bitmapNote
 
-// find returns the note that matches a bitmap in everything but its tail, or nil.
+// find returns the note that has a tail and matches a bitmap in everything else, or nil.
 func (notes bitmapNotes) find(bitmap bitmapNote) *bitmapNote {
 	return first(notes, func(n bitmapNote) bool {
 		bitmap.Tail = n.Tail
-		return n == bitmap
+		return n.Tail != "" && n == bitmap
 	})
 }
 
 // distrusted makes the notes match no disk. They stay, because a running QEMU's bitmaps are removed by their names.
 func (notes bitmapNotes) distrusted() bitmapNotes {
 	for i := range notes {
-		notes[i].Size = 0
+		notes[i].Tail = ""
 	}
 	return notes
 }

@@ -1,6 +1,7 @@
 package qcow2
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,9 +16,12 @@ const (
 	// entryCopied changes with the snapshots of an image.
 	entryCopied = 1 << 63
 	extentForm  = "%x:%x:%x"
+	// noExtents is the tail of an image without content.
+	noExtents Tail = "0:0:0"
 )
 
 // Tail lists the last extents of an image's own data, and the last ones that it leaves to its backing file.
+// The empty string is an unknown tail, which proves nothing.
 type Tail string
 
 // extent is a row of clusters that follow each other in the file too. entry is that of the first, or 0 for the backing file.
@@ -67,11 +71,14 @@ func (img *Image) Tail() (Tail, error) {
 	for _, e := range slices.Concat(own, inherited) {
 		fields = append(fields, fmt.Sprintf(extentForm, e.first, e.count, e.entry))
 	}
-	return Tail(strings.Join(fields, " ")), nil
+	return cmp.Or(Tail(strings.Join(fields, " ")), noExtents), nil
 }
 
 // MayHaveShrunk reports whether the image may have lost content outside of dirty, its ascending changes since an earlier tail.
 func (img *Image) MayHaveShrunk(earlier Tail, dirty []Range) (bool, error) {
+	if earlier == "" {
+		return true, nil
+	}
 	var own, inherited extents
 	for field := range strings.FieldsSeq(string(earlier)) {
 		var e extent

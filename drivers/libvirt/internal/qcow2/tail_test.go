@@ -64,7 +64,7 @@ func TestTheTailRevealsAShrinkThatWasUndone(t *testing.T) {
 
 func TestAnInvalidTailProvesNothing(t *testing.T) {
 	img := newFolder(t, "qemu-img create -f qcow2 d.qcow2 1M").open("d.qcow2")
-	for _, tail := range []Tail{"15 -14", "10:1:0", "f:2:0", "-1:1:0", "1:7fffffffffffffff:0"} {
+	for _, tail := range []Tail{"", "15 -14", "10:1:0", "f:2:0", "-1:1:0", "1:7fffffffffffffff:0"} {
 		if got, err := img.MayHaveShrunk(tail, nil); !got || err != nil {
 			t.Errorf("%q gives %t and %v", tail, got, err)
 		}
