@@ -74,26 +74,20 @@ func (d *Driver) startListing(ctx context.Context, m *machine, lists *exportReco
 }
 
 // withListedChanges adds the changes to the whole copy of a disk.
-func (d *Driver) withListedChanges(ctx context.Context, whole diskLayer, r *exportRecord, disk exportDisk) (_ diskLayer, err error) {
-	whole.dirty, whole.isWhole, err = d.rangesOf(ctx, whole.host, r, disk.list())
+func (d *Driver) withListedChanges(ctx context.Context, whole diskLayer, r *exportRecord, disk exportDisk) (diskLayer, error) {
+	list, err := d.exportLayer(ctx, whole.host, r, disk.list())
+	if err != nil {
+		return whole, err
+	}
+	err = list.inspect(ctx, func(img *qcow2.Image) (err error) {
+		whole.dirty, err = img.Written()
+		whole.isWhole = err == nil
+		return err
+	})
 	if !whole.isWhole {
 		whole.since = ""
 	}
 	return whole, err
-}
-
-// rangesOf returns the ranges in a copy that has only changes.
-func (d *Driver) rangesOf(ctx context.Context, h *host, r *exportRecord, disk exportDisk) (dirty []qcow2.Range, isListed bool, _ error) {
-	l, err := d.exportLayer(ctx, h, r, disk)
-	if err != nil {
-		return nil, false, err
-	}
-	err = l.inspect(ctx, func(img *qcow2.Image) (err error) {
-		dirty, err = img.Written()
-		isListed = err == nil
-		return err
-	})
-	return dirty, isListed, err
 }
 
 // dropDoubtedChanges reports isLost if a copy may lack what a shrink has removed. That can be decided only after the job,
@@ -129,8 +123,8 @@ func (d *Driver) mayHaveShrunk(ctx context.Context, m *machine, r *exportRecord,
 	if r.IsWhole {
 		disk = disk.list()
 	}
-	dirty, isListed, err := d.rangesOf(ctx, m.host, r, disk)
-	if !isListed {
+	list, err := d.exportLayer(ctx, m.host, r, disk)
+	if err != nil {
 		return true, err
 	}
 	source, isFound, err := qcow2File(ctx, m.host, *b)
@@ -138,9 +132,11 @@ func (d *Driver) mayHaveShrunk(ctx context.Context, m *machine, r *exportRecord,
 		return true, err
 	}
 	isDoubted := true
-	err = source.inspect(ctx, func(img *qcow2.Image) (err error) {
-		isDoubted, err = img.MayHaveShrunk(earlier.Tail, dirty)
-		return err
+	err = list.inspect(ctx, func(changes *qcow2.Image) error {
+		return source.inspect(ctx, func(img *qcow2.Image) (err error) {
+			isDoubted, err = img.MayHaveShrunk(earlier.Tail, changes.HasWritten)
+			return err
+		})
 	})
 	return isDoubted, err
 }

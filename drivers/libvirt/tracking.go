@@ -230,7 +230,7 @@ func (d *Driver) planStoppedBitmap(ctx context.Context, m *machine, l *diskLayer
 		if err != nil {
 			return err
 		}
-		mayHaveShrunk, err := img.MayHaveShrunk(earlier.Tail, dirty)
+		mayHaveShrunk, err := img.MayHaveShrunk(earlier.Tail, qcow2.ChangesIn(dirty))
 		if !mayHaveShrunk {
 			l.since, l.dirty, l.isWhole = since, dirty, true
 		}

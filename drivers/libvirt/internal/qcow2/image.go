@@ -134,17 +134,22 @@ func (img *Image) tableAt(offset uint64, entries int) ([]uint64, error) {
 	return table, err
 }
 
-// entry returns the L2 entry for an offset of the disk, which is 0 if the image has nothing there.
-func (img *Image) entry(offset int64) (_ uint64, err error) {
+// tableOffset returns where an L2 table is in the file, or 0 if the image does not have it.
+func (img *Image) tableOffset(index uint64) (_ uint64, err error) {
 	if img.l1 == nil {
 		if img.l1, err = img.tableAt(img.L1Offset, int(img.L1Entries)); err != nil {
 			return 0, err
 		}
 	}
+	return img.l1[index] & entryOffset, nil
+}
+
+// entry returns the L2 entry for an offset of the disk, which is 0 if the image has nothing there.
+func (img *Image) entry(offset int64) (uint64, error) {
 	index, entries := uint64(offset)>>img.tableBits(), img.clusterBytes()/entryBytes
-	at := img.l1[index] & entryOffset
+	at, err := img.tableOffset(index)
 	if at == 0 {
-		return 0, nil
+		return 0, err
 	}
 	if img.l2 == nil || img.l2Index != index {
 		if img.l2, err = img.tableAt(at, int(entries)); err != nil {
@@ -175,10 +180,12 @@ func extend(ranges []Range, r Range) []Range {
 	return append(ranges, r)
 }
 
+var errNoZeros = unsupported("it does not record zeros")
+
 // Written returns the ranges for which the image has data or zeros of its own.
 func (img *Image) Written() (ranges []Range, _ error) {
 	if !img.IsVersion3() {
-		return nil, unsupported("it does not record zeros")
+		return nil, errNoZeros
 	}
 	for at := int64(0); at < img.DiskBytes(); at += img.clusterBytes() {
 		entry, err := img.entry(at)

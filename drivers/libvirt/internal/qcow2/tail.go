@@ -13,6 +13,8 @@ import (
 const (
 	// tailExtents is so many that a guest seldom writes all of them again, which leaves no proof.
 	tailExtents = 128
+	// tailTables limits the work on a large disk. Each table costs a request to the host, and a trimmed disk has all its tables.
+	tailTables = 128
 	// entryCopied changes with the snapshots of an image.
 	entryCopied = 1 << 63
 	extentForm  = "%x:%x:%x"
@@ -30,7 +32,7 @@ type extent struct {
 	entry        uint64
 }
 
-// extents is in descending order. It has all extents of its kind unless it has tailExtents.
+// extents is in descending order. It has all extents of its kind in the last tables unless it has tailExtents.
 type extents []extent
 
 func (img *Image) entryIn(e extent, cluster int64) uint64 {
@@ -56,15 +58,27 @@ func (img *Image) prepend(list extents, cluster int64, entry uint64) extents {
 // Tail reads the end of the image.
 func (img *Image) Tail() (Tail, error) {
 	var own, inherited extents
-	isDone := func() bool { return len(own) == tailExtents && (len(inherited) == tailExtents || !img.HasBacking()) }
-	for cluster := (img.DiskBytes() - 1) >> img.ClusterBits; cluster >= 0 && !isDone(); cluster-- {
-		switch entry, err := img.entry(cluster << img.ClusterBits); {
-		case err != nil:
+	last, perTable := (img.DiskBytes()-1)>>img.ClusterBits, img.clusterBytes()/entryBytes
+	for index, read := last/perTable, 0; last >= 0 && index >= 0 && read < tailTables && len(own) < tailExtents; index-- {
+		at, err := img.tableOffset(uint64(index))
+		if err != nil {
 			return "", err
-		case hasData(entry):
-			own = img.prepend(own, cluster, entry&^entryCopied)
-		case !isPresent(entry) && img.HasBacking():
-			inherited = img.prepend(inherited, cluster, 0)
+		}
+		inherits := img.HasBacking() && index > last/perTable-tailTables
+		if at != 0 {
+			read++
+		} else if !inherits {
+			continue
+		}
+		for cluster := min(last, (index+1)*perTable-1); cluster >= index*perTable; cluster-- {
+			switch entry, err := img.entry(cluster << img.ClusterBits); {
+			case err != nil:
+				return "", err
+			case hasData(entry):
+				own = img.prepend(own, cluster, entry&^entryCopied)
+			case !isPresent(entry) && inherits:
+				inherited = img.prepend(inherited, cluster, 0)
+			}
 		}
 	}
 	var fields []string
@@ -74,8 +88,8 @@ func (img *Image) Tail() (Tail, error) {
 	return cmp.Or(Tail(strings.Join(fields, " ")), noExtents), nil
 }
 
-// MayHaveShrunk reports whether the image may have lost content outside of dirty, its ascending changes since an earlier tail.
-func (img *Image) MayHaveShrunk(earlier Tail, dirty []Range) (bool, error) {
+// MayHaveShrunk reports whether the image may have lost content outside of its changes since an earlier tail.
+func (img *Image) MayHaveShrunk(earlier Tail, isDirty Changes) (bool, error) {
 	if earlier == "" {
 		return true, nil
 	}
@@ -93,18 +107,20 @@ func (img *Image) MayHaveShrunk(earlier Tail, dirty []Range) (bool, error) {
 	}
 	// Both are needed. Where the disk grows again, QEMU writes zeros only if the backing file reaches that far.
 	for _, list := range []extents{own, inherited} {
-		if isKept, err := img.hasKept(list, dirty); !isKept {
+		if isKept, err := img.hasKept(list, isDirty); !isKept {
 			return true, err
 		}
 	}
 	return false, nil
 }
 
-func (img *Image) hasKept(list extents, dirty []Range) (bool, error) {
+func (img *Image) hasKept(list extents, isDirty Changes) (bool, error) {
 	for _, e := range list {
 		for cluster := e.first + e.count - 1; cluster >= e.first; cluster-- {
 			at := Range{cluster << img.ClusterBits, img.clusterBytes()}
-			if overlaps(dirty, at) {
+			if isChanged, err := isDirty(at); err != nil {
+				return false, err
+			} else if isChanged {
 				continue
 			}
 			entry, err := img.entry(at.Offset)
@@ -117,17 +133,36 @@ func (img *Image) hasKept(list extents, dirty []Range) (bool, error) {
 	return len(list) < tailExtents, nil
 }
 
-func overlaps(ascending []Range, r Range) bool {
-	_, isFound := slices.BinarySearchFunc(ascending, r, func(a, b Range) int {
-		switch {
-		case a.end() <= b.Offset:
-			return -1
-		case a.Offset >= b.end():
-			return 1
+// Changes reports whether any part of a range has changed.
+type Changes func(Range) (bool, error)
+
+// ChangesIn looks a range up in a list.
+func ChangesIn(ascending []Range) Changes {
+	return func(r Range) (bool, error) {
+		_, isFound := slices.BinarySearchFunc(ascending, r, func(a, b Range) int {
+			switch {
+			case a.end() <= b.Offset:
+				return -1
+			case a.Offset >= b.end():
+				return 1
+			}
+			return 0
+		})
+		return isFound, nil
+	}
+}
+
+// HasWritten is the Changes of a copy that has only changes. Unlike Written, it reads just the tables of that range.
+func (img *Image) HasWritten(r Range) (bool, error) {
+	if !img.IsVersion3() {
+		return false, errNoZeros
+	}
+	for at := r.Offset; at < min(r.end(), img.DiskBytes()); at += img.clusterBytes() {
+		if entry, err := img.entry(at); err != nil || isPresent(entry) {
+			return err == nil, err
 		}
-		return 0
-	})
-	return isFound
+	}
+	return false, nil
 }
 
 // hasData follows the order of locate: in a compressed cluster's entry, the zero flag is part of the offset.
