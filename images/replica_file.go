@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 
@@ -49,10 +50,8 @@ func describe(err error) string {
 
 // storedFile is where a node keeps the whole file of an image, and what it must contain.
 func (k *Keeper) storedFile(i hcp.Image) artefact {
-	if f := i.File; f.SHA256 != "" {
-		return artefact{k.path(i.ID) + "." + f.SHA256 + "." + string(f.Format), f.SHA256, f.Size}
-	}
-	return artefact{k.path(i.ID), i.SHA256, i.File.Size}
+	f := imagereplica.FileOf(i)
+	return artefact{filepath.Join(k.deps.Dir, f.Name), f.SHA256, f.Size}
 }
 
 // changeFile changes the record of a whole file. It emits no event, because nothing changes for the image's users.
@@ -73,6 +72,23 @@ func (k *Keeper) SendFile(ctx context.Context, id hcp.ImageID, w io.Writer) erro
 		return err
 	}
 	return k.readFile(ctx, i, w)
+}
+
+// OpenFile returns the unverified content of an image file, from this node or from a running one that holds it.
+// It returns NOT_FOUND if the image has been deleted.
+func (k *Keeper) OpenFile(ctx context.Context, id hcp.ImageID) (io.ReadCloser, error) {
+	i, err := k.get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if imagereplica.Holds(i.File, k.deps.Node) {
+		return os.Open(k.storedFile(i).path)
+	}
+	holders := k.running(ctx).Holders(i.File)
+	if len(holders) == 0 {
+		return nil, errors.New("no running node has the file")
+	}
+	return k.deps.Peers.Open(ctx, holders[0].Name, id)
 }
 
 // ConfirmFile returns nil if this process has verified its copy of an image file, and still has it.

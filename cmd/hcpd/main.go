@@ -68,6 +68,8 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 				return err
 			}
 			return runRestore(ctx, cfg, stdout, stderr)
+		case "key":
+			return runKey(args[1:], environ, stdout, stderr)
 		case "config":
 			return runConfig(args[1:], environ, stdout, stderr)
 		case "init":
@@ -109,7 +111,9 @@ func usage(w io.Writer) {
   hcpd --dev                 run a node with sample tokens, projects and a simulated hypervisor
   hcpd sim [flags]           run a simulated hypervisor as a separate process
   hcpd backup create|verify|restore FILE [flags]
-                             back up or restore the database; see hcpd backup --help
+                             back up or restore HCP; see hcpd backup --help
+  hcpd key export FILE [flags]
+                             write a copy of the master key, without which no backup can be restored
   hcpd restore [flags]       mark a database restored with other tools, so that hcpd starts in observe mode
   hcpd init FILE [flags]     write a commented configuration file from the given flags
   hcpd config print [flags]  show the effective configuration with a description of each key

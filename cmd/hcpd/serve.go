@@ -42,6 +42,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/platform/observability"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/backups/selfbackup"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/transport"
@@ -82,6 +83,7 @@ type plane struct {
 	consumers *eventconsumer.Syncer
 	// keptImages are the image files of this node.
 	keptImages *files.Keeper
+	selfBackup *selfbackup.Keeper
 
 	apiURL, adminURL string
 	simURL           string         // of --dev
@@ -358,7 +360,7 @@ func (p *plane) startAPI(ctx context.Context) (err error) {
 	p.api, err = api.New(ctx, api.Deps{
 		Store: p.store, Commander: p.router, Wakes: p.wakes, Images: p.images(), Consoles: consoles{p}, Nodes: owners{p.members}, Engine: p.engine(), Keep: api.Keep{History: p.cfg.HistoryKeep, Audit: p.cfg.AuditKeep}, Issuer: p.issuer, Sealer: p.sealer, Keyring: p.envelope,
 		Clock: p.clock, IDs: p.ids, Log: p.log, Version: programVersion(), Kinds: p.kinds, Admission: p.admission,
-		VMMetrics: p.vmMetrics, Services: append([]any{p.syncer}, p.services.Shared...),
+		VMMetrics: p.vmMetrics, Services: append([]any{p.syncer, p.selfBackup}, p.services.Shared...),
 		EventConsumers: p.eventConsumers(), SubscriberURL: p.subscriberURL(),
 		Metrics: func(o api.Observation) { p.observer.Answered(observability.Request(o)) },
 		Limits: api.Limits{Rate: p.cfg.APIRate, Burst: p.cfg.APIBurst, Body: p.cfg.APIBodyLimit, ProjectRate: access.ProjectRate, ProjectBurst: access.ProjectBurst,

@@ -45,7 +45,9 @@ func (p *plane) openStore(ctx context.Context) error {
 				WithHint("give this user write permission on the data directory").WithCause(err)
 		}
 	}
-	store, err := sqlite.Open(ctx, sqlite.Config{Path: database, Now: p.clock.Now, Log: p.log, CommitDelay: commitDelay, PublishAtCommit: true})
+	store, err := sqlite.Open(ctx, sqlite.Config{
+		Path: database, Now: p.clock.Now, Log: p.log, CommitDelay: commitDelay, PublishAtCommit: true, BeforeMigration: p.backUpBeforeMigration,
+	})
 	if err != nil {
 		return err
 	}
@@ -82,6 +84,7 @@ func (p *plane) openShared(ctx context.Context) (err error) {
 		CommitDelay:       sharedCommitDelay,
 		PublishAtCommit:   true,
 		AllowAsynchronous: p.cfg.AllowAsynchronousStandby,
+		BeforeMigration:   p.backUpBeforeMigration,
 	})
 	if err != nil {
 		return err

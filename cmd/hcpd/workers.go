@@ -28,6 +28,7 @@ func (p *plane) startWorkers(ctx context.Context) error {
 	for _, start := range slices.Concat([]service.StartWorker{checkProviders, p.startSync}, p.services.Workers) {
 		p.workers = append(p.workers, start(node))
 	}
+	p.workers = append(p.workers, p.startSelfBackup())
 	return nil
 }
 

@@ -71,6 +71,7 @@ func List() []Registration {
 			Folder:    "backups",
 			Title:     "Backups",
 			Kinds:     backups.Kinds(),
+			Settings:  backups.Settings(),
 			Metrics:   backups.Metrics(),
 			Provider:  backuptarget.ProviderType(),
 			HelpOrder: 20,

@@ -5,7 +5,8 @@
 // that zstd skips, with the SHA-256 of all before it. Inside stand a head that describes
 // the tables, their rows, and how many there were. Values are what the schema holds, byte
 // for byte, and not pages of an engine: a backup of SQLite fills PostgreSQL, and one of an
-// older release is brought up to date by the migrations behind it.
+// older release is brought up to date by the migrations behind it. In format 2, annexes
+// and image files stand between the rows and their counts.
 //
 // Start reading at Create, then Restore.
 package backup
@@ -25,6 +26,11 @@ type Source interface {
 	Snapshot(ctx context.Context, fn func(sqlstore.Querier) error) error
 	// ColumnsQuery lists name and type of the columns of the table $1.
 	ColumnsQuery() string
+	// TablesQuery lists the names of all tables.
+	TablesQuery() string
+	HasAnnex(ctx context.Context, name string) (bool, error)
+	// SnapshotAnnex is Snapshot for an annex that exists.
+	SnapshotAnnex(ctx context.Context, name string, fn func(sqlstore.Querier) error) error
 	Engine() string
 	Close() error
 }
@@ -62,7 +68,12 @@ type Head struct {
 	Position   int64     `json:"position"` // of the last event
 	TakenAt    time.Time `json:"taken_at"`
 	Tables     []Table   `json:"tables"`
+	// Images are the files that the store refers to, whether the backup includes them or not.
+	Images []Image `json:"images,omitempty"`
 }
+
+// HasParts reports whether the backup can have annexes or image files.
+func (h Head) HasParts() bool { return h.Format >= formatWithParts }
 
 // Table is one table in a backup, in the order of its rows.
 type Table struct {
@@ -76,6 +87,8 @@ type Manifest struct {
 	Rows   map[string]int64 `json:"rows"`
 	SHA256 string           `json:"sha256"`
 	Bytes  int64            `json:"bytes"`
+	// Included are those of Images that the backup has intact.
+	Included []Image `json:"included,omitempty"`
 }
 
 // Total counts the rows of all tables.
@@ -84,6 +97,11 @@ func (m Manifest) Total() (n int64) {
 		n += rows
 	}
 	return n
+}
+
+func unreadableImage(dir string, err error) error {
+	return hcp.Errorf(hcp.CodeUnavailable, "unreadable", "an image file in %s cannot be read", dir).
+		WithHint("run the command as the user of hcpd, or leave the files out with --without-images").WithCause(err)
 }
 
 func damaged(text string, err error) *hcp.Error {

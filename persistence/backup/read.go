@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -36,6 +37,8 @@ type reader struct {
 	want  []byte
 	bytes int64
 	rows  map[string]int64
+
+	included []Image
 }
 
 func open(path string) (*reader, error) {
@@ -85,8 +88,13 @@ func (r *reader) begin() error {
 	if err := r.object(&r.Head); err != nil {
 		return err
 	}
-	if r.Format > format {
+	if r.Format > formatWithParts {
 		return hcp.Errorf(hcp.CodeUnavailable, "schema_newer", "the backup was created by a newer release, %s", r.Release).WithHint("use that release or a newer one")
+	}
+	for _, image := range r.Images {
+		if !filepath.IsLocal(image.Name) || filepath.Base(image.Name) != image.Name {
+			return damaged(fmt.Sprintf("it lists an unknown file %.40q", image.Name), nil)
+		}
 	}
 	return nil
 }
@@ -176,7 +184,7 @@ func noEOF(err error) error {
 
 // finish reads the counts and the rest, and compares the hash.
 func (r *reader) finish() (Manifest, error) {
-	m := Manifest{Head: r.Head, Bytes: r.bytes}
+	m := Manifest{Head: r.Head, Bytes: r.bytes, Included: r.included}
 	if err := r.object(&m.Rows); err != nil {
 		return m, err
 	}

@@ -34,6 +34,9 @@ func Restore(ctx context.Context, path string, into Stage, opening sqlstore.Open
 				return err
 			}
 		}
+		if _, err := r.parts(ctx, Destination{}); err != nil {
+			return err
+		}
 		if m, err = r.finish(); err != nil {
 			return err
 		}
@@ -54,8 +57,7 @@ func (r *reader) fill(ctx context.Context, f Filler, t Table) error {
 	if _, err := f.Exec(ctx, `delete from `+t.Name); err != nil {
 		return err
 	}
-	cells := make([]any, len(t.Columns))
-	return f.Insert(ctx, t.Name, t.Columns, func() ([]any, error) { return r.row(t, cells) })
+	return f.Insert(ctx, t.Name, t.Columns, r.rowsOf(t.Name, t))
 }
 
 // isName keeps what a forged backup says out of statements.

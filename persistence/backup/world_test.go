@@ -158,7 +158,7 @@ func create(t *testing.T, from place) (string, backup.Manifest) {
 	source := from.source(t)
 	defer closed(t, source)
 	path := filepath.Join(t.TempDir(), "b")
-	return path, made[backup.Manifest](t)(backup.Create(t.Context(), source, path, "1.2.3", clock.Real().Now()))
+	return path, made[backup.Manifest](t)(backup.Create(t.Context(), source, path, "1.2.3", clock.Real().Now(), backup.Contents{}))
 }
 
 func opening() sqlstore.Opening {

@@ -24,8 +24,10 @@ import (
 )
 
 const (
-	format = 1
-	magic  = "HCP backup\n"
+	formatOfStore   = 1
+	formatWithParts = 2
+
+	magic = "HCP backup\n"
 	// trailerMagic begins a frame that zstd skips, with its size behind it.
 	trailerMagic = 0x184D2A50
 	trailerSize  = 8 + sha256.Size
@@ -41,13 +43,13 @@ const (
 
 // Create writes a backup of one moment of the store to path, where nothing may be yet.
 // Until it is whole and on disk it has another name.
-func Create(ctx context.Context, from Source, path, release string, now time.Time) (Manifest, error) {
+func Create(ctx context.Context, from Source, path, release string, now time.Time, with Contents) (Manifest, error) {
 	var m Manifest
 	if _, err := os.Lstat(path); err == nil {
 		return m, hcp.Errorf(hcp.CodeConflict, "backup_exists", "%s already exists", path).WithHint("choose another file name; backups are never overwritten")
 	}
 	err := writeWhole(path, func(f io.Writer) (err error) {
-		m, err = write(ctx, f, from, Head{Format: format, Release: release, Engine: from.Engine(), TakenAt: now.UTC()})
+		m, err = write(ctx, f, from, Head{Release: release, Engine: from.Engine(), TakenAt: now.UTC()}, with)
 		return err
 	})
 	return m, err
@@ -150,8 +152,12 @@ func (s *summing) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func write(ctx context.Context, to io.Writer, from Source, head Head) (Manifest, error) {
+func write(ctx context.Context, to io.Writer, from Source, head Head, with Contents) (Manifest, error) {
 	m := Manifest{Rows: map[string]int64{}}
+	with, err := with.existing(ctx, from)
+	if err != nil {
+		return m, err
+	}
 	out := &summing{to: to, sum: sha256.New()}
 	z, err := zstd.NewWriter(out, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(window))
 	if err != nil {
@@ -162,6 +168,7 @@ func write(ctx context.Context, to io.Writer, from Source, head Head) (Manifest,
 		if err := describe(ctx, q, from.ColumnsQuery(), &head); err != nil {
 			return err
 		}
+		head.Format = with.formatOf(head)
 		if err := errors.Join(w.text(magic), w.object(head)); err != nil {
 			return err
 		}
@@ -172,10 +179,14 @@ func write(ctx context.Context, to io.Writer, from Source, head Head) (Manifest,
 			}
 			m.Rows[t.Name] = n
 		}
-		return w.object(m.Rows)
+		return nil
 	})
+	m.Head = head
+	if err == nil && head.HasParts() {
+		err = w.parts(ctx, from, with, &m)
+	}
 	if err == nil {
-		err = w.Flush()
+		err = errors.Join(w.object(m.Rows), w.Flush())
 	}
 	if ended := z.Close(); err == nil {
 		err = ended
@@ -186,7 +197,7 @@ func write(ctx context.Context, to io.Writer, from Source, head Head) (Manifest,
 	sum := out.sum.Sum(nil)
 	trailer := binary.LittleEndian.AppendUint32(nil, trailerMagic)
 	trailer = binary.LittleEndian.AppendUint32(trailer, sha256.Size)
-	m.Head, m.SHA256, m.Bytes = head, hex.EncodeToString(sum), out.n+trailerSize
+	m.SHA256, m.Bytes = hex.EncodeToString(sum), out.n+trailerSize
 	_, err = to.Write(append(trailer, sum...))
 	return m, err
 }
@@ -214,7 +225,8 @@ func describe(ctx context.Context, q sqlstore.Querier, columnsQuery string, head
 			head.Tables = append(head.Tables, Table{Name: t.Name, Columns: columns})
 		}
 	}
-	return nil
+	head.Images, err = listImages(ctx, q)
+	return err
 }
 
 type writer struct{ *bufio.Writer }

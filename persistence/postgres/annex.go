@@ -20,22 +20,22 @@ const (
 	annexLocks = 256
 )
 
-// annexSchema is named after the store's schema, so that two installations can share a database.
-func (s *Store) annexSchema(ctx context.Context, name string) (schema string, exists bool, err error) {
-	err = s.pool.QueryRow(ctx, `select name, (select count(*) from pg_namespace where nspname = name)
+// findAnnex names the schema after that of the store, so that two installations can share a database.
+func findAnnex(ctx context.Context, q annex.Querier, name string) (schema string, exists bool, err error) {
+	err = q.QueryRow(ctx, `select name, (select count(*) from pg_namespace where nspname = name)
 		from concat(current_schema(), '_', $1::text) name`, name).Scan(&schema, &exists)
 	return schema, exists, err
 }
 
 // HasAnnex reports whether a service has created its own schema.
 func (s *Store) HasAnnex(ctx context.Context, name string) (bool, error) {
-	_, exists, err := s.annexSchema(ctx, name)
+	_, exists, err := findAnnex(ctx, s.pool, name)
 	return exists, err
 }
 
 // OpenAnnex opens or creates a service's own schema. Its connections follow the store's primary.
 func (s *Store) OpenAnnex(ctx context.Context, name string) (annex.Backend, error) {
-	schema, exists, err := s.annexSchema(ctx, name)
+	schema, exists, err := findAnnex(ctx, s.pool, name)
 	if err != nil {
 		return nil, err
 	}

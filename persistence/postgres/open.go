@@ -13,6 +13,7 @@ import (
 
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/persistence"
+	"github.com/lotuscloud/hcp/persistence/migrations"
 	"github.com/lotuscloud/hcp/persistence/sqlstore"
 )
 
@@ -28,6 +29,9 @@ type Config struct {
 	// AllowAsynchronous accepts a URL with several hosts although commits wait for no standby. Otherwise Open fails
 	// then, and so does every later commit for as long as that lasts.
 	AllowAsynchronous bool
+	// BeforeMigration is called with the schema version of an existing database before that is changed. Its error
+	// prevents the migration. It may be nil.
+	BeforeMigration migrations.Before
 }
 
 // Store is an open database. It implements persistence.Store; any number of
@@ -76,7 +80,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if s.primary, err = trackPrimary(ctx, conn, cfg.Log); err != nil {
 		return nil, err
 	}
-	if err := s.prepare(ctx, conn, cfg.Log); err != nil {
+	if err := s.prepare(ctx, conn, cfg.Log, cfg.BeforeMigration); err != nil {
 		s.primary.close()
 		return nil, err
 	}
@@ -100,7 +104,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 
 // prepare does, on one connection that is closed again, what only the first use of a
 // database needs.
-func (s *Store) prepare(ctx context.Context, base *pgx.ConnConfig, log *slog.Logger) error {
+func (s *Store) prepare(ctx context.Context, base *pgx.ConnConfig, log *slog.Logger, before migrations.Before) error {
 	cfg := s.primary.aim(base) // The migration and its lock must be on the same server.
 	c, err := connectFirst(ctx, cfg)
 	if err != nil {
@@ -121,7 +125,7 @@ func (s *Store) prepare(ctx context.Context, base *pgx.ConnConfig, log *slog.Log
 		base.RuntimeParams["synchronous_commit"] = "on" // what is acknowledged is on disk
 		cfg.RuntimeParams["synchronous_commit"] = "on"
 	}
-	if err := migrate(ctx, c, cfg, math.MaxInt64); err != nil {
+	if err := migrate(ctx, c, cfg, math.MaxInt64, before); err != nil {
 		return err
 	}
 	last, err := settle(ctx, c, 0, s.now())

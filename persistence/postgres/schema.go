@@ -75,7 +75,7 @@ func (s server) suits(where string, log *slog.Logger) error {
 
 // migrate brings the schema up to date, or up to a version. Nodes that start at once wait for each other
 // on an advisory lock of the connection lock, which must stay open meanwhile.
-func migrate(ctx context.Context, lock *pgx.Conn, cfg *pgx.ConnConfig, version int64) (err error) {
+func migrate(ctx context.Context, lock *pgx.Conn, cfg *pgx.ConnConfig, version int64, before migrations.Before) (err error) {
 	if _, err := lock.Exec(ctx, fmt.Sprintf(`set lock_timeout = %d`, migrateWait.Milliseconds())); err != nil {
 		return startError(cfg, err)
 	}
@@ -112,6 +112,9 @@ func migrate(ctx context.Context, lock *pgx.Conn, cfg *pgx.ConnConfig, version i
 	}
 	if have == want {
 		return nil
+	}
+	if err := before.Run(ctx, have); err != nil {
+		return err
 	}
 	if _, err = provider.UpTo(ctx, version); err == nil {
 		err = migrations.Remember(ctx, db, have)

@@ -70,6 +70,31 @@ func (s *Source) Snapshot(ctx context.Context, fn func(sqlstore.Querier) error) 
 	return err
 }
 
+// HasAnnex reports whether a service has created its own schema.
+func (s *Source) HasAnnex(ctx context.Context, name string) (bool, error) {
+	_, exists, err := findAnnex(ctx, querier{s.c}, name)
+	return exists, err
+}
+
+// SnapshotAnnex runs fn in one read transaction on that schema.
+func (s *Source) SnapshotAnnex(ctx context.Context, name string, fn func(sqlstore.Querier) error) error {
+	return s.Snapshot(ctx, func(q sqlstore.Querier) error {
+		schema, _, err := findAnnex(ctx, q, name)
+		if err != nil {
+			return err
+		}
+		if _, err := q.Exec(ctx, `set local search_path = `+pgx.Identifier{schema}.Sanitize()); err != nil {
+			return err
+		}
+		return fn(q)
+	})
+}
+
+// TablesQuery lists the tables of the current schema.
+func (*Source) TablesQuery() string {
+	return `select tablename::text from pg_tables where schemaname = current_schema() order by 1`
+}
+
 func (*Source) ColumnsQuery() string { return columnsQuery }
 func (*Source) Engine() string       { return "postgresql" }
 

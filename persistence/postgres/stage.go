@@ -103,7 +103,7 @@ func (s *Stage) Fill(ctx context.Context, schema int64, fn func(backup.Filler) e
 		return err
 	}
 	defer discard(c)
-	if err := migrate(ctx, c, cfg, schema); err != nil {
+	if err := migrate(ctx, c, cfg, schema, nil); err != nil {
 		return err
 	}
 	return inTx(ctx, c, func(q sqlstore.Querier) error {

@@ -208,6 +208,9 @@ func (k *KeyFile) Open(sealed hcp.Sealed, context string) ([]byte, error) {
 	return b, nil
 }
 
+// Export returns the content of a key file with the same keys.
+func (k *KeyFile) Export() ([]byte, error) { return encodeKeyset(k.path, k.keys.Load().handle) }
+
 // String keeps the key out of logs.
 func (k *KeyFile) String() string { return "[key file " + k.path + "]" }
 

@@ -18,13 +18,15 @@ import (
 var _ annex.Host = (*Store)(nil)
 
 // annexPath is beside the store's file, whose lock covers it: hcp-NAME.db for hcp.db.
-func (s *Store) annexPath(name string) string {
-	return strings.TrimSuffix(s.path, filepath.Ext(s.path)) + "-" + name + ".db"
+func annexPath(store, name string) string {
+	return strings.TrimSuffix(store, filepath.Ext(store)) + "-" + name + ".db"
 }
 
 // HasAnnex reports whether a service has created its own database file.
-func (s *Store) HasAnnex(_ context.Context, name string) (bool, error) {
-	_, err := os.Lstat(s.annexPath(name))
+func (s *Store) HasAnnex(_ context.Context, name string) (bool, error) { return hasAnnex(s.path, name) }
+
+func hasAnnex(store, name string) (bool, error) {
+	_, err := os.Lstat(annexPath(store, name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -33,7 +35,7 @@ func (s *Store) HasAnnex(_ context.Context, name string) (bool, error) {
 
 // OpenAnnex opens or creates a service's own database file.
 func (s *Store) OpenAnnex(ctx context.Context, name string) (annex.Backend, error) {
-	path := s.annexPath(name)
+	path := annexPath(s.path, name)
 	if err := ensureAnnexFile(path); err != nil {
 		return nil, err
 	}

@@ -23,7 +23,10 @@ const columnsQuery = `select name, type from pragma_table_info($1) order by cid`
 
 // Source reads a database, also one that another process has: a snapshot of SQLite holds
 // up no writer. Meanwhile the log of the database grows by what is committed.
-type Source struct{ *pool }
+type Source struct {
+	*pool
+	path string
+}
 
 var _ backup.Source = Source{}
 
@@ -39,8 +42,40 @@ func NewSource(path string) (Source, error) {
 	if err := checkPath(path); err != nil {
 		return Source{}, err
 	}
-	// Not mode=ro: after a crash the log must be folded in before anybody can read.
-	return Source{newPool(strings.Replace(dsn(path, true, false), "mode=ro", "mode=rw", 1))}, nil
+	return OwnSource(path)
+}
+
+// OwnSource is NewSource for a process that has the database open. It does not inspect the file, because closing any
+// descriptor of a file drops all locks that the process holds on it.
+func OwnSource(path string) (Source, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return Source{}, unavailable("unwritable", "the database path is not valid", err)
+	}
+	target, err := resolveDatabase(path)
+	if err != nil {
+		return Source{}, err
+	}
+	return Source{sourcePool(target), target}, nil
+}
+
+// sourcePool does not use mode=ro: after a crash the log must be folded in before anybody can read.
+func sourcePool(path string) *pool {
+	return newPool(strings.Replace(dsn(path, true, false), "mode=ro", "mode=rw", 1))
+}
+
+// HasAnnex reports whether a service has created its own database file.
+func (s Source) HasAnnex(_ context.Context, name string) (bool, error) { return hasAnnex(s.path, name) }
+
+// SnapshotAnnex runs fn in one read transaction of that file.
+func (s Source) SnapshotAnnex(ctx context.Context, name string, fn func(sqlstore.Querier) error) error {
+	p := sourcePool(annexPath(s.path, name))
+	return errors.Join(p.Snapshot(ctx, fn), p.close())
+}
+
+// TablesQuery leaves out the tables of SQLite itself.
+func (Source) TablesQuery() string {
+	return `select name from sqlite_schema where type = 'table' and name not like 'sqlite%' order by name`
 }
 
 func (Source) ColumnsQuery() string { return columnsQuery }
@@ -108,7 +143,7 @@ func (s *Stage) Fill(ctx context.Context, schema int64, fn func(backup.Filler) e
 	if err != nil {
 		return unavailable("unwritable", fmt.Sprintf("the database %s cannot be created", s.file()), err)
 	}
-	if err := migrate(ctx, s.file(), true, schema); err != nil {
+	if err := migrate(ctx, s.file(), true, schema, nil); err != nil {
 		return err
 	}
 	c, err := connect(ctx, dsn(s.file(), false, true))

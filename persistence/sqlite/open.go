@@ -37,6 +37,9 @@ type Config struct {
 	CommitDelay time.Duration
 	// PublishAtCommit lets events get their positions in their own commit. Publish still counts them.
 	PublishAtCommit bool
+	// BeforeMigration is called with the schema version of an existing database before that is changed. Its error
+	// prevents the migration. It may be nil.
+	BeforeMigration migrations.Before
 }
 
 // Store is an open database. It implements persistence.Store.
@@ -92,7 +95,7 @@ func open(ctx context.Context, path string, cfg Config, lock *fileLock) (*Store,
 	if _, err := vendor.Fdatasync(true); err != nil && !errors.Is(err, vendor.ErrFdatasyncUnavailable) {
 		return nil, unavailable("store_unavailable", "the database cannot be flushed to disk", err)
 	}
-	if err := migrate(ctx, path, cfg.NoSync, math.MaxInt64); err != nil {
+	if err := migrate(ctx, path, cfg.NoSync, math.MaxInt64, cfg.BeforeMigration); err != nil {
 		return nil, err
 	}
 	w, err := connect(ctx, dsn(path, false, cfg.NoSync))
@@ -176,7 +179,7 @@ func dsnWith(path string, readOnly, noSync bool, further []string) string {
 }
 
 // migrate brings the schema up to date, or up to a version; the caller holds the lock.
-func migrate(ctx context.Context, path string, noSync bool, version int64) (err error) {
+func migrate(ctx context.Context, path string, noSync bool, version int64, before migrations.Before) (err error) {
 	db, err := sql.Open("sqlite", dsn(path, false, noSync))
 	if err != nil {
 		return engineError(err)
@@ -202,6 +205,9 @@ func migrate(ctx context.Context, path string, noSync bool, version int64) (err 
 	}
 	if have == want {
 		return nil
+	}
+	if err := before.Run(ctx, have); err != nil {
+		return err
 	}
 	if _, err = provider.UpTo(ctx, version); err == nil {
 		err = migrations.Remember(ctx, db, have)

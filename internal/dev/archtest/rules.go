@@ -80,6 +80,9 @@ var imports = map[string][]string{
 	"tests/load":   {"persistence", "persistence/sqlite", "persistence/flushrate"},
 	"tests/script": {"api", "cli"},
 
+	// It backs up the store itself.
+	"internal/services/backups/selfbackup": {"persistence", "persistence/backup", "persistence/secrets", "api/v1"},
+
 	// It gives machines the seed that a driver would.
 	"internal/services/servicevms/agent/agenttest": {"drivers", "drivers/nocloud"},
 

@@ -1,5 +1,5 @@
 // Package annex is a service's own SQL database, for tenants' data that must not delay the commits of the control plane.
-// It is a further SQLite file, or a further PostgreSQL schema with its own connections. Backups of HCP leave it out.
+// It is a further SQLite file, or a further PostgreSQL schema with its own connections. HCP's backups have it if it has a Schema.
 // Start reading at DB.Write.
 package annex
 
@@ -154,27 +154,40 @@ func (db *DB) open(ctx context.Context) (*opened, error) {
 }
 
 func (db *DB) migrate(ctx context.Context, q Querier) error {
+	if err := identify(ctx, q, db.cfg.NewID()); err != nil {
+		return err
+	}
+	return migrate(ctx, q, db.cfg.Name, db.cfg.Migrations)
+}
+
+// identify gives a new annex its ID.
+func identify(ctx context.Context, q Querier, id string) error {
 	_, err := q.Exec(ctx, `create table if not exists annex (id text not null, version bigint not null, marks bigint not null)`)
 	if err != nil {
 		return err
 	}
-	_, err = q.Exec(ctx, `insert into annex select cast($1 as text), 0, 0 where not exists (select 1 from annex)`, db.cfg.NewID())
-	if err != nil {
-		return err
-	}
+	_, err = q.Exec(ctx, `insert into annex select cast($1 as text), 0, 0 where not exists (select 1 from annex)`, id)
+	return err
+}
+
+func migrate(ctx context.Context, q Querier, name string, migrations [][]string) error {
 	var version int
-	if err := q.QueryRow(ctx, `select version from annex`).Scan(&version); err != nil || version == len(db.cfg.Migrations) {
+	if err := q.QueryRow(ctx, `select version from annex`).Scan(&version); err != nil || version == len(migrations) {
 		return err
 	}
-	if version > len(db.cfg.Migrations) {
-		return hcp.Errorf(hcp.CodeUnavailable, "schema_newer", "the database %s was written by a newer release of HCP", db.cfg.Name).
-			WithHint("run the newer release")
+	if version > len(migrations) {
+		return errNewer(name)
 	}
-	for _, statement := range slices.Concat(db.cfg.Migrations[version:]...) {
+	for _, statement := range slices.Concat(migrations[version:]...) {
 		if _, err := q.Exec(ctx, statement); err != nil {
 			return err
 		}
 	}
-	_, err = q.Exec(ctx, `update annex set version = $1`, len(db.cfg.Migrations))
+	_, err := q.Exec(ctx, `update annex set version = $1`, len(migrations))
 	return err
+}
+
+func errNewer(name string) error {
+	return hcp.Errorf(hcp.CodeUnavailable, "schema_newer", "the database %s was written by a newer release of HCP", name).
+		WithHint("run the newer release")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/compute/vmmetrics"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/annex"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
@@ -31,6 +32,8 @@ type Service struct {
 	Open func(Deps) (Instance, error)
 	// Facades are the optional listeners for the protocols of other products.
 	Facades []Facade
+	// Annexes are the service's own databases that belong in HCP's backups.
+	Annexes []annex.Schema
 }
 
 // Deps is what a node gives its services.

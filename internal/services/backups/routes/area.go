@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/backups"
 )
@@ -22,8 +23,15 @@ func Area(s *rest.Server) rest.Area {
 			},
 			backups.KindSchedule: rest.Each(backups.DiagnoseSchedule),
 		},
-		Checks: []rest.Check{{Find: backupTrouble}},
+		Checks: []rest.Check{{Find: backupTrouble}, {Rank: rest.RankAccounting, Find: ownBackupTrouble}},
 	}
+}
+
+func ownBackupTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
+	if monitor := kind.Instance[backups.OwnBackupMonitor](s.Services); monitor != nil {
+		return monitor.OwnBackupAttention(ctx)
+	}
+	return nil, nil
 }
 
 func backupTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {

@@ -101,7 +101,7 @@ func (b *Broker) Conditions(ctx context.Context) (map[string]hcp.Condition, erro
 	if err != nil || b.Clock.Now().Sub(resume.At) >= restoreGrace {
 		return nil, err
 	}
-	const message = "HCP's database was restored from a backup, which has no messages and has undone later changes; " +
+	const message = "HCP's database was restored from a backup, which has undone later changes and may lack or repeat messages; " +
 		"create missing subscriptions again, and check the retention"
 	return map[string]hcp.Condition{"": {Type: "restored", Reason: "database_restored", Message: message, Since: resume.At}}, nil
 }

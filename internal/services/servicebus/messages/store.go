@@ -64,6 +64,11 @@ func schema() [][]string {
 	}}
 }
 
+const annexName = "messages"
+
+// Schema describes the messages to HCP's backups.
+func Schema() annex.Schema { return annex.Schema{Name: annexName, Migrations: schema()} }
+
 // Store is safe for concurrent use, also by several nodes.
 type Store struct {
 	DB     *annex.DB
@@ -72,7 +77,7 @@ type Store struct {
 
 // New connects to nothing. random returns positive numbers that cannot be guessed.
 func New(store persistence.Store, ids ident.Source, random func() int64) *Store {
-	db := annex.New(annex.Config{Store: store, Name: "messages", Migrations: schema(), NewID: func() string { return ids.New("annex") }})
+	db := annex.New(annex.Config{Store: store, Name: annexName, Migrations: schema(), NewID: func() string { return ids.New("annex") }})
 	return &Store{DB: db, random: random}
 }
 

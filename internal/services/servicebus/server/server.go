@@ -4,10 +4,12 @@ package server
 import (
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/internal/engine/admission"
+	"github.com/lotuscloud/hcp/internal/engine/annex"
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/services/servicebus"
 	"github.com/lotuscloud/hcp/internal/services/servicebus/awsapi"
 	"github.com/lotuscloud/hcp/internal/services/servicebus/broker"
+	"github.com/lotuscloud/hcp/internal/services/servicebus/messages"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions/notify/send"
 	notifications "github.com/lotuscloud/hcp/internal/services/subscriptions/settings"
 )
@@ -15,7 +17,7 @@ import (
 // Service returns what the service adds to hcpd.
 func Service() service.Service {
 	listener := service.Facade{Address: servicebus.Listen(), Handler: awsapi.Serve, TooLarge: awsapi.TooLarge}
-	return service.Service{Open: open, Facades: []service.Facade{listener}}
+	return service.Service{Open: open, Facades: []service.Facade{listener}, Annexes: []annex.Schema{messages.Schema()}}
 }
 
 func open(d service.Deps) (service.Instance, error) {

@@ -1,0 +1,90 @@
+package selfbackup
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+)
+
+// OwnBackupAttention implements backups.OwnBackupMonitor.
+func (k *Keeper) OwnBackupAttention(ctx context.Context) ([]v1.Attention, error) {
+	s, err := k.look(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if k.hasExported(s.keyID) {
+		s.ExportedKeys = append(s.ExportedKeys, s.keyID)
+	}
+	list := k.policy.attention(s)
+	if fault := k.mirrorFault.Load(); fault != nil && *fault != "" {
+		list = append(list, warning("revocations_not_copied", "this node cannot copy its journal of revocations to the backup target: "+*fault,
+			"repair the target; until then, a restore from it would bring back access that is revoked now"))
+	}
+	return list, nil
+}
+
+func warning(reason, message, hint string) v1.Attention {
+	return v1.Attention{Severity: v1.HealthWarning, Reason: reason, Message: message, Hint: hint}
+}
+
+// attention reports only failures for the samples of hcpd --dev, and nothing in observe mode, when the record is that
+// of the backup.
+func (p policy) attention(s situation) (list []v1.Attention) {
+	if s.isObserving {
+		return nil
+	}
+	if p.isDisabled {
+		list = append(list, warning("hcp_backup_disabled", "HCP does not back itself up",
+			"remove the setting backup.disabled, unless other means keep the database, the messages and the image files"))
+	} else {
+		list = slices.Concat(p.localTrouble(s), p.copyTrouble(s))
+	}
+	if !s.isSample && s.keyID != "" && !slices.Contains(s.ExportedKeys, s.keyID) {
+		list = append(list, warning("master_key_not_exported", "the master key has never been exported, and no backup can be restored without it",
+			"run hcpd key export FILE on a node, and keep that file away from the servers and the backups"))
+	}
+	return list
+}
+
+func (p policy) localTrouble(s situation) (list []v1.Attention) {
+	const hint = `look for "failed to back up HCP" in the log of the first node`
+	if s.Local.Error != "" {
+		list = append(list, warning("hcp_backup_failing", "HCP's backup of itself is failing: "+s.Local.Error,
+			"remove the cause, or set backup.dir to a directory on another disk; HCP tries again by itself"))
+	}
+	switch {
+	case s.isSample:
+	case s.Local.Name == "":
+		list = append(list, warning("hcp_backup_missing", "HCP has no backup of itself yet", "wait for the first one, or "+hint))
+	case p.isOverdue(s.Local.At, s.now):
+		old := warning("hcp_backup_old", "HCP's last backup of itself is from "+s.Local.At.Format(time.RFC3339), hint)
+		old.Severity, old.Since = v1.HealthCritical, &s.Local.At
+		list = append(list, old)
+	}
+	return list
+}
+
+func (p policy) copyTrouble(s situation) []v1.Attention {
+	const reason, onlyLocal = "hcp_backup_only_local", "HCP's backups would be lost with its server, because "
+	var item v1.Attention
+	switch t := s.target; {
+	case t != nil && s.Copy.Error != "":
+		item = warning("hcp_backup_copy_failing", "HCP's backup cannot be copied to "+t.Name+": "+s.Copy.Error,
+			"repair the target or free space on it; HCP tries again by itself")
+	case s.isSample:
+		return nil
+	case t == nil:
+		item = warning(reason, onlyLocal+"no backup target is open",
+			"register one with hcpctl provider add NAME --driver backup-s3 or backup-folder")
+	case s.Copy.Target != t.ID || s.Copy.Place != t.Endpoint || p.isOverdue(s.Copy.At, s.now):
+		item = warning(reason, onlyLocal+t.Name+" has no recent copy", "wait for the copy, which follows each backup")
+	case s.Copy.IsBesideStore:
+		item = warning(reason, onlyLocal+t.Name+" is on the file system of the data directory",
+			"mount another server's storage there, or make another target the default")
+	default:
+		return nil
+	}
+	return []v1.Attention{item}
+}

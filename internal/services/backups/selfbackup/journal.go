@@ -1,0 +1,137 @@
+package selfbackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+)
+
+// journalFolder has each file of the journal under its name and size, such as NAME@512, so that a node with a shorter
+// version never replaces a longer one.
+const journalFolder = "revocations"
+
+// currentNote has the last time at which a node found its whole journal on the target.
+const currentNote = "current"
+
+// confirmEvery is how often a node whose journal has not changed renews that note.
+const confirmEvery = 10 * time.Minute
+
+// mirrored is what this process has last copied.
+type mirrored struct {
+	place string
+	sizes map[string]int64
+	at    time.Duration
+}
+
+// MirrorJournal copies the growth of the node's journal to the target that has the last copy.
+func (k *Keeper) MirrorJournal(ctx context.Context) error {
+	stored, _, err := readState(ctx, k.Store)
+	if err != nil || stored.Copy.Name == "" {
+		return err
+	}
+	s, err := k.look(ctx)
+	if err != nil {
+		return err
+	}
+	if !s.isObserving && s.target != nil && s.target.ID == s.Copy.Target {
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		err = k.mirror(ctx, s)
+	}
+	fault := describe(err)
+	k.mirrorFault.Store(&fault)
+	return err
+}
+
+func (k *Keeper) mirror(ctx context.Context, s situation) error {
+	sizes, err := fileSizes(k.JournalDir)
+	if err != nil {
+		return err
+	}
+	place := s.Copy.Place + s.Copy.Name // A new copy may be in a new archive.
+	isCurrent := k.mirrored.place == place && k.Clock.Mono()-k.mirrored.at < confirmEvery
+	for name, size := range sizes {
+		isCurrent = isCurrent && k.mirrored.sizes[name] == size
+	}
+	if isCurrent {
+		return nil
+	}
+	a, err := k.archive(ctx, s.Copy.Target)
+	if err != nil {
+		return err
+	}
+	notes := a.SealedNotes(journalFolder)
+	versions, err := listVersions(ctx, notes)
+	for name, size := range sizes {
+		if err == nil && size > longest(versions[name]) {
+			err = sendFile(ctx, notes, filepath.Join(k.JournalDir, name), versions[name])
+		}
+	}
+	if err == nil {
+		err = notes.Write(ctx, currentNote, []byte(s.now.Format(time.RFC3339)))
+	}
+	if err == nil {
+		k.mirrored = mirrored{place: place, sizes: sizes, at: k.Clock.Mono()}
+	}
+	return err
+}
+
+func fileSizes(dir string) (map[string]int64, error) {
+	entries, err := os.ReadDir(dir)
+	sizes := map[string]int64{}
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
+			sizes[e.Name()] = info.Size()
+		}
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return sizes, err
+}
+
+func versionName(file string, size int64) string { return file + "@" + strconv.FormatInt(size, 10) }
+
+// listVersions returns the sizes in which the target has each file.
+func listVersions(ctx context.Context, notes backuptarget.Notes) (map[string][]int64, error) {
+	names, err := notes.List(ctx)
+	versions := map[string][]int64{}
+	for _, name := range names {
+		file, digits, _ := strings.Cut(name, "@")
+		if size, err := strconv.ParseInt(digits, 10, 64); err == nil && filepath.IsLocal(file) {
+			versions[file] = append(versions[file], size)
+		}
+	}
+	return versions, err
+}
+
+func longest(sizes []int64) (n int64) {
+	for _, size := range sizes {
+		n = max(n, size)
+	}
+	return n
+}
+
+func sendFile(ctx context.Context, notes backuptarget.Notes, path string, shorter []int64) error {
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) { // It has expired meanwhile.
+		return nil
+	} else if err != nil || int64(len(content)) <= longest(shorter) {
+		return err
+	}
+	if err := notes.Write(ctx, versionName(filepath.Base(path), int64(len(content))), content); err != nil {
+		return err
+	}
+	for _, size := range shorter {
+		err = cmp.Or(err, notes.Remove(ctx, versionName(filepath.Base(path), size)))
+	}
+	return err
+}

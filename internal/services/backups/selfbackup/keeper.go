@@ -1,0 +1,179 @@
+// Package selfbackup makes HCP back itself up: the leader writes a verified backup into a local directory, and copies it
+// to the default backup target, to which every node also copies its journal of revocations. Start reading at
+// Keeper.BackUp, and at Open for the way back.
+package selfbackup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/platform/config"
+	"github.com/lotuscloud/hcp/internal/platform/worker"
+	"github.com/lotuscloud/hcp/internal/services/backups"
+	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/persistence"
+	"github.com/lotuscloud/hcp/persistence/secrets"
+)
+
+// Deps are what a Keeper is made of.
+type Deps struct {
+	Config       config.Config
+	Installation string
+	Store        persistence.Store
+	Keys         *secrets.Envelope
+	Vault        *backuptarget.Vault
+	Clock        clock.Clock
+	Log          *slog.Logger
+	// JournalDir has the files of the journal of revocations, which only grow.
+	JournalDir string
+
+	// Write creates a backup that only lists the image files, and restores it into the scratch directory as a test.
+	Write func(ctx context.Context, file, scratch string) error
+	// OpenImage reads an image file wherever it is. NOT_FOUND if the image has been deleted.
+	OpenImage func(context.Context, hcp.ImageID) (io.ReadCloser, error)
+	// FreeSpace measures the file system of a directory.
+	FreeSpace func(dir string) (Space, error)
+}
+
+// Keeper is one node's part in the backups.
+type Keeper struct {
+	Deps
+	dir       string // of this installation
+	policy    policy
+	startedAt time.Duration
+
+	backupRetry, copyRetry retry
+	inspectedAt            time.Duration // when this process last found the copy complete
+	inspected              string        // the target and the name of that copy
+
+	mirrored    mirrored
+	mirrorFault atomic.Pointer[string]
+}
+
+// Dir is where a node keeps the backups.
+func Dir(cfg config.Config) string {
+	return cmp.Or(backups.OwnDir().Of(cfg), filepath.Join(cfg.Data, "backups"))
+}
+
+// New starts nothing.
+func New(d Deps) *Keeper {
+	p := policy{
+		interval:   backups.OwnInterval().Of(d.Config),
+		keep:       backups.OwnKeep().Of(d.Config),
+		isDisabled: backups.OwnDisabled().Of(d.Config),
+	}
+	return &Keeper{Deps: d, dir: filepath.Join(Dir(d.Config), d.Installation), policy: p, startedAt: d.Clock.Mono()}
+}
+
+const (
+	lookEvery = 3 * time.Second
+	// sampleDelay spares the short runs of hcpd --dev a backup of their samples.
+	sampleDelay = time.Hour
+)
+
+// Start runs the backups on the leader, and on every node the copy of the journal, which a long backup must not delay.
+func (k *Keeper) Start(isLeader func() bool) (stop func()) {
+	every := min(lookEvery, k.policy.interval)
+	start := func(failure string, isLeader func() bool, work func(context.Context) error) func() {
+		step := func(ctx context.Context) (bool, error) { return false, work(ctx) }
+		return worker.Worker{Step: step, Failure: failure, Every: every, IsDelayed: true, IsLeader: isLeader}.Start(k.Clock, k.Log)
+	}
+	stops := []func(){
+		start("failed to back up HCP", isLeader, k.BackUp),
+		start("failed to copy the journal of revocations", nil, k.MirrorJournal),
+		start("failed to record the export of the master key", nil, k.RecordExport),
+	}
+	return func() {
+		for _, stop := range stops {
+			stop()
+		}
+	}
+}
+
+// situation is one read of what the decisions depend on.
+type situation struct {
+	state
+	now time.Time
+	// target is the default one. It is nil if that is simulated or closed.
+	target *backuptarget.Target
+	// keyID names the master key, and is empty if Vault has it.
+	keyID string
+
+	isObserving, isSample bool
+}
+
+func (k *Keeper) look(ctx context.Context) (s situation, _ error) {
+	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, k.Store, persistence.RecordFreeze, "")
+	if err != nil {
+		return s, err
+	}
+	targets, err := backuptarget.List(ctx, k.Store)
+	if err != nil {
+		return s, err
+	}
+	if len(targets) > 0 && !targets[0].IsSimulated() && !targets[0].IsClosed() {
+		s.target = &targets[0]
+	}
+	// Only one of several nodes needs to have the flag --dev.
+	s.isSample = k.Config.Dev || k.Config.IsShared() && slices.ContainsFunc(targets, backuptarget.Target.IsSimulated)
+	s.now, s.keyID, s.isObserving = k.Clock.Now(), k.keyID(), hcp.Freezes(freezes).Observing() != nil
+	s.state, _, err = readState(ctx, k.Store)
+	return s, err
+}
+
+func (k *Keeper) keyID() string {
+	if k.Config.Vault.Address != "" {
+		return ""
+	}
+	return k.Keys.MasterKeyID()
+}
+
+// BackUp does what is due. In observe mode that is nothing, because a restored store must not displace newer backups.
+func (k *Keeper) BackUp(ctx context.Context) error {
+	if k.policy.isDisabled {
+		return nil
+	}
+	s, err := k.look(ctx)
+	if err != nil || s.isObserving || s.isSample && k.Clock.Mono()-k.startedAt < min(sampleDelay, k.policy.interval) {
+		return err
+	}
+	var localErr, copyErr error
+	if k.backupRetry.isDue(k.Clock.Mono()) {
+		localErr = k.keepLocal(ctx, &s)
+		k.backupRetry.note(k.Clock.Mono(), localErr)
+		s.Local = s.Local.ended(localErr)
+		localErr = errors.Join(localErr, k.update(ctx, func(stored *state) { stored.Local = s.Local }))
+	}
+	if s.target != nil && s.Local.Name != "" && s.Local.Place == k.Config.Node && k.copyRetry.isDue(k.Clock.Mono()) {
+		copyErr = k.keepCopy(ctx, &s)
+		k.copyRetry.note(k.Clock.Mono(), copyErr)
+		copyErr = errors.Join(copyErr, k.update(ctx, func(stored *state) { stored.Copy = s.Copy.ended(copyErr) }))
+	}
+	return errors.Join(localErr, copyErr)
+}
+
+// retry doubles the pause after each failure, from five seconds to 21 minutes.
+type retry struct {
+	failures int
+	at       time.Duration
+}
+
+func (r *retry) isDue(now time.Duration) bool { return now >= r.at }
+
+func (r *retry) note(now time.Duration, err error) {
+	if err == nil {
+		*r = retry{}
+		return
+	}
+	r.at = now + 5*time.Second<<min(r.failures, 8)
+	r.failures++
+}
