@@ -60,7 +60,7 @@ func TestStores(t *testing.T) {
 					s.checkSecrets()
 				}
 				if slices.Contains(r.Kinds, "queues") {
-					// A backup has no messages, so they remain only where it is restored beside their file.
+					// A backup of these releases has no messages, so they remain only where it is restored beside their file.
 					if !c.backup || c.to == "sqlite" {
 						s.checkMessages(r.Messages)
 					}

@@ -96,10 +96,11 @@ func (i *installation) upgrade(t *testing.T, from, to release) {
 	i.awaitHealthy(t, to)
 }
 
-// awaitHealthy accepts one warning, because the guests are emulated.
+// awaitHealthy accepts that the guests are emulated, and that nothing prepares for the loss of this machine.
 func (i *installation) awaitHealthy(t *testing.T, r release) {
 	t.Helper()
-	const problems = `hcpctl system status --jq '.attention[] | select(.message | contains("cannot use KVM") | not)'`
+	const problems = `hcpctl system status --jq '.attention[] | select(.message | contains("cannot use KVM") | not) |
+		select(.reason != "hcp_backup_only_local" and .reason != "master_key_not_exported")'`
 	harness.Eventually(t, time.Minute, "nothing needs attention", func() string { return i.operator(t, r, problems) })
 }
 
