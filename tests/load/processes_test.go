@@ -132,6 +132,9 @@ func (w *world) serve(t testing.TB, flags ...string) time.Duration {
 	if w.canTell {
 		flags = append(slices.Clone(flags), "--pprof")
 	}
+	if w.canTell || w.bin == currentBin(t) { // The first backup would be taken for idle load. A later flag can turn it on again.
+		flags = append([]string{"--backup.disabled"}, flags...)
+	}
 	began := now()
 	w.hcpd = run(t, w.bin, append([]string{"--data", filepath.Join(w.dir, "data"), "--listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
 		"--ready-file", ready, "--log.level", "warn", "--api.rate", "100000", "--api.burst", "100000",
