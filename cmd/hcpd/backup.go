@@ -39,7 +39,7 @@ list, or latest.
   --target-credentials FILE   a JSON file with access_key, secret_key and optionally ca, for an S3 target
   --target-region REGION      the region of an S3 target (default us-east-1)
   --without-images            leave the image files out
-  --without-journal           restore from a target whose journal of revocations is damaged or out of date
+  --without-journal           restore from a target whose journal of revocations is damaged
 
 Examples:
   hcpd backup create /var/backups/hcp/ --data /srv/hcp

@@ -24,6 +24,10 @@ func (b *backups) restore(name string) (err error) {
 	if err != nil {
 		return err
 	}
+	leftovers, _ := fs.Glob(os.DirFS(b.cfg.Data), fetchedPrefix+"*") // The stage keeps other restores out.
+	for _, dir := range leftovers {
+		_ = os.RemoveAll(filepath.Join(b.cfg.Data, dir)) // The next restore tries again.
+	}
 	from, err := b.locate(name, b.cfg.Data)
 	if err != nil {
 		return errors.Join(err, stage.Close())

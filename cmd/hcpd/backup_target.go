@@ -84,6 +84,8 @@ func (b *backups) list(string) error {
 	return table.Flush()
 }
 
+const fetchedPrefix = "hcp-fetched-"
+
 // located is a backup on this machine.
 type located struct {
 	name, file string
@@ -109,13 +111,13 @@ func (b *backups) locate(name, scratch string) (l located, _ error) {
 	if err != nil {
 		return l, err
 	}
-	if l.copy, err = selfbackup.Open(b.ctx, site, unlock, name); err != nil {
+	if l.copy, err = selfbackup.Open(b.ctx, site, unlock, name, b.clock.Now()); err != nil {
 		return l, err
 	}
 	if err := os.MkdirAll(scratch, 0o700); err != nil {
 		return l, err
 	}
-	if l.fetched, err = os.MkdirTemp(scratch, "hcp-fetched-"); err != nil {
+	if l.fetched, err = os.MkdirTemp(scratch, fetchedPrefix); err != nil {
 		return l, err
 	}
 	l.name, l.file = l.copy.Name, filepath.Join(l.fetched, selfbackup.StoreFile)

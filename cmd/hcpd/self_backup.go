@@ -37,15 +37,19 @@ func (p *plane) startSelfBackup() (stop func()) {
 		Config:       p.cfg,
 		Installation: p.formats.Installation().ID,
 		Store:        p.store,
-		Keys:         p.envelope,
+		Sealer:       p.sealer,
 		Vault:        &backuptarget.Vault{Providers: p.backends},
 		Clock:        p.clock,
 		Log:          p.log,
 		JournalDir:   p.journalDir(),
 		OpenImage:    p.keptImages.OpenFile,
 		FreeSpace:    selfbackup.FreeSpace,
-		Write: func(ctx context.Context, file, scratch string) error {
-			return p.writeVerified(ctx, file, scratch, backup.Contents{Annexes: annexes()})
+		Write: func(ctx context.Context, file, scratch string, withAnnexes bool) error {
+			var with backup.Contents
+			if withAnnexes {
+				with.Annexes = annexes()
+			}
+			return p.writeVerified(ctx, file, scratch, with)
 		},
 	})
 	return p.selfBackup.Start(p.isFirst)
@@ -56,6 +60,8 @@ func (p *plane) backUpBeforeMigration(ctx context.Context, schema int64) error {
 	if service.OwnDisabled().Of(p.cfg) {
 		return nil
 	}
+	p.log.Info("backing up the database before its schema migration", "schema", schema)
+	p.notify("EXTEND_TIMEOUT_USEC=14400000000") // four hours
 	guard := selfbackup.Guard{Dir: selfbackup.Dir(p.cfg), Clock: p.clock, FreeSpace: selfbackup.FreeSpace}
 	file, err := selfbackup.BeforeUpgrade(ctx, guard, schema, func(ctx context.Context, file, scratch string) error {
 		return p.writeVerified(ctx, file, scratch, backup.Contents{})

@@ -94,6 +94,7 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 	nas, key, otherKey := t.TempDir(), filepath.Join(t.TempDir(), "escrow.key"), filepath.Join(t.TempDir(), "other.key")
 	l.must(l.stop())
 	l.readyFile, l.stop = start(t, l.data, "--events.disabled")
+	l.hcpctlOK("", "", "provider delete sim-backup --yes")
 	if status := l.status(); !strings.Contains(status, "hcp_backup_only_local") || !strings.Contains(status, "master_key_not_exported") {
 		t.Fatalf("the status does not say that HCP cannot be recovered: %s", status)
 	}

@@ -148,9 +148,6 @@ func (e *Envelope) Forget(ctx context.Context) (id string, err error) {
 	return e.keks[0].ID(), e.keks[0].Forget(ctx)
 }
 
-// MasterKeyID names the key-encryption key as this node has it now.
-func (e *Envelope) MasterKeyID() string { return e.keks[0].ID() }
-
 // Seal encrypts plain for one place.
 func (e *Envelope) Seal(plain []byte, place string) (hcp.Sealed, error) {
 	b, err := e.keys.Load().aead.Encrypt(plain, []byte(place))

@@ -48,6 +48,15 @@ func parseRow(stored hcp.Sealed) (r row, err error) {
 	return r, nil
 }
 
+// MasterKeyID names the key that has last wrapped these data keys, whichever node did that.
+func MasterKeyID(dataKeys hcp.Sealed) (string, error) {
+	r, err := parseRow(dataKeys)
+	if err != nil {
+		return "", err
+	}
+	return r.wraps[len(r.wraps)-1].KEK, nil
+}
+
 // from tells one set of wrappings from another.
 func (r row) from() (s string) {
 	for _, w := range r.wraps {

@@ -116,7 +116,12 @@ func TestTakeoverWhenOnlyTheOwnerIsCutOff(t *testing.T) {
 	}
 }
 
-func isHealthy(s v1.SystemStatus) bool { return s.Health == v1.HealthOK }
+// isHealthy accepts that nothing prepares for the loss of the machine, which is reported where the first release made the samples.
+func isHealthy(s v1.SystemStatus) bool {
+	return !slices.ContainsFunc(s.Attention, func(a v1.Attention) bool {
+		return a.Reason != "hcp_backup_only_local" && a.Reason != "master_key_not_exported"
+	})
+}
 
 func says(reason, text string) func(v1.SystemStatus) bool {
 	return func(s v1.SystemStatus) bool {

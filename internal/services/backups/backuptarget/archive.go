@@ -77,6 +77,9 @@ type archived struct {
 
 const archivedFile = "content"
 
+// Exists only reads.
+func (a Archive) Exists(ctx context.Context) (bool, error) { return a.repository.Exists(ctx) }
+
 // Create does nothing if the archive exists. If it has existed, an empty folder is taken for a missing mount.
 func (a Archive) Create(ctx context.Context, hasExisted bool) (isNew bool, _ error) {
 	r := a.repository

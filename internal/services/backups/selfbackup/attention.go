@@ -1,8 +1,10 @@
 package selfbackup
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -41,7 +43,7 @@ func (p policy) attention(s situation) (list []v1.Attention) {
 	} else {
 		list = slices.Concat(p.localTrouble(s), p.copyTrouble(s))
 	}
-	if !s.isSample && s.keyID != "" && !slices.Contains(s.ExportedKeys, s.keyID) {
+	if !s.isSample && strings.HasPrefix(s.keyID, fileKeyPrefix) && !slices.Contains(s.ExportedKeys, s.keyID) {
 		list = append(list, warning("master_key_not_exported", "the master key has never been exported, and no backup can be restored without it",
 			"run hcpd key export FILE on a node, and keep that file away from the servers and the backups"))
 	}
@@ -50,8 +52,8 @@ func (p policy) attention(s situation) (list []v1.Attention) {
 
 func (p policy) localTrouble(s situation) (list []v1.Attention) {
 	const hint = `look for "failed to back up HCP" in the log of the first node`
-	if s.Local.Error != "" {
-		list = append(list, warning("hcp_backup_failing", "HCP's backup of itself is failing: "+s.Local.Error,
+	if cause := cmp.Or(s.Local.Error, s.Local.Flaw); cause != "" {
+		list = append(list, warning("hcp_backup_failing", "HCP's backup of itself is failing: "+cause,
 			"remove the cause, or set backup.dir to a directory on another disk; HCP tries again by itself"))
 	}
 	switch {
@@ -69,9 +71,9 @@ func (p policy) localTrouble(s situation) (list []v1.Attention) {
 func (p policy) copyTrouble(s situation) []v1.Attention {
 	const reason, onlyLocal = "hcp_backup_only_local", "HCP's backups would be lost with its server, because "
 	var item v1.Attention
-	switch t := s.target; {
-	case t != nil && s.Copy.Error != "":
-		item = warning("hcp_backup_copy_failing", "HCP's backup cannot be copied to "+t.Name+": "+s.Copy.Error,
+	switch t, cause := s.target, cmp.Or(s.Copy.Error, s.Copy.Flaw); {
+	case t != nil && cause != "":
+		item = warning("hcp_backup_copy_failing", "HCP's backup cannot be copied to "+t.Name+": "+cause,
 			"repair the target or free space on it; HCP tries again by itself")
 	case s.isSample:
 		return nil

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/persistence/backup"
 )
@@ -19,7 +19,8 @@ const (
 	// inspectEvery is how often the leader looks whether the target still has the copy.
 	inspectEvery = time.Hour
 	// checkEvery is how often it reads everything, because an image file is sent only once.
-	checkEvery = 7 * 24 * time.Hour
+	checkEvery   = 7 * 24 * time.Hour
+	recheckEvery = 24 * time.Hour
 )
 
 // password is derived from the installation's seed, as those of the projects are.
@@ -36,91 +37,106 @@ func (k *Keeper) archive(ctx context.Context, targetID string) (backuptarget.Arc
 	return site.Archive(k.Installation, password), err
 }
 
-// keepCopy leaves the last good copy in s.Copy, also if it fails. A copy of a backup that lacks image files is completed later.
+// keepCopy leaves the last good copy in s.Copy, also if it fails. The store goes first and counts at once, because an
+// archive that has no room for an image must still have the tenants' keys.
 func (k *Keeper) keepCopy(ctx context.Context, s *situation) error {
-	t, name := s.target, s.Local.Name
-	wanted := t.ID + t.Endpoint + name
-	if k.inspected == wanted && s.Copy.Name == name && s.Copy.Error == "" && k.Clock.Mono()-k.inspectedAt < inspectEvery {
+	t, dir := s.target, filepath.Join(k.dir, s.Local.Name)
+	wanted := t.ID + t.Endpoint + s.Local.Name
+	if k.inspected == wanted && s.Copy.Name == s.Local.Name && s.Copy.Error == "" && !k.isInspectionDue() {
 		return nil
+	}
+	head, err := backup.ReadHead(filepath.Join(dir, StoreFile))
+	if hcp.IsCode(err, hcp.CodeNotFound) { // The record is from a restored store, and the next backup is under way.
+		return nil
+	} else if err != nil {
+		return err
 	}
 	a, err := k.archive(ctx, t.ID)
 	if err != nil {
 		return err
 	}
-	isNew, err := a.Create(ctx, s.Copy.Place == t.Endpoint)
+	isNew, err := a.Create(ctx, s.Copy.Target == t.ID || s.Copy.Place == t.Endpoint)
 	if err != nil {
 		return err
 	} else if isNew {
 		s.Copy = result{CheckedAt: s.now}
 	}
-	lacksImages := false
-	err = k.guarded(ctx, func(ctx context.Context) (err error) {
-		lacksImages, err = k.send(ctx, a, s)
-		return err
-	})
+	files, err := a.Files(ctx)
 	if err != nil {
 		return err
 	}
-	if err := k.prune(ctx, a, *s); err != nil {
+	if err := k.sendStore(ctx, a, s, head, files); err != nil {
 		return err
 	}
-	if s.now.Sub(s.Copy.CheckedAt).Abs() >= checkEvery {
-		if err := a.Check(ctx); err != nil {
-			return err
-		}
-		s.Copy.CheckedAt = s.now
-	}
-	if lacksImages && s.Local.Error != "" {
-		return errors.New("the copy lacks the image files that the backup lacks")
+	if err := cmp.Or(k.prune(ctx, a, *s), k.sendImages(ctx, a, *s, head, files), check(ctx, a, s)); err != nil {
+		return err
 	}
 	k.inspected, k.inspectedAt = wanted, k.Clock.Mono()
 	return nil
 }
 
-// send stores what the archive lacks of the last backup. The store goes first, and counts at once, because an archive
-// that has no room for an image must still have the tenants' keys.
-func (k *Keeper) send(ctx context.Context, a backuptarget.Archive, s *situation) (lacksImages bool, _ error) {
-	name, dir := s.Local.Name, filepath.Join(k.dir, s.Local.Name)
-	head, err := backup.ReadHead(filepath.Join(dir, StoreFile))
-	if err != nil {
-		return false, err
-	}
-	files, err := a.Files(ctx)
-	if err != nil {
-		return false, err
-	}
+// isInspectionDue is true sooner while the journal cannot be copied, because the archive may be gone.
+func (k *Keeper) isInspectionDue() bool {
+	fault, age := k.mirrorFault.Load(), k.Clock.Mono()-k.inspectedAt
+	return age >= inspectEvery || fault != nil && *fault != "" && age >= time.Minute
+}
+
+func (k *Keeper) put(ctx context.Context, a backuptarget.Archive, name, file string) error {
+	return k.guarded(ctx, func(ctx context.Context) error { return a.Put(ctx, name, file, k.dir) })
+}
+
+func (k *Keeper) sendStore(ctx context.Context, a backuptarget.Archive, s *situation, head backup.Head, files map[string]bool) error {
+	name := s.Local.Name
 	if !files[name] {
-		if err := a.Put(ctx, name, filepath.Join(dir, StoreFile), k.dir); err != nil {
-			return false, err
+		if err := k.put(ctx, a, name, filepath.Join(k.dir, name, StoreFile)); err != nil {
+			return err
 		}
 	}
 	if err := k.putLabel(ctx, a, s.Local, head); err != nil {
-		return false, err
+		return err
 	}
-	s.Copy = result{
-		Name: name, At: s.Local.At, Place: s.target.Endpoint, Target: s.target.ID, KeyID: s.Local.KeyID, CheckedAt: s.Copy.CheckedAt,
-		IsBesideStore: isSameDisk(s.target.Endpoint, k.Config.Data),
-	}
-	if err := k.update(ctx, func(stored *state) { stored.Copy = s.Copy }); err != nil { // The nodes begin to copy the journal.
-		return false, err
-	}
+	s.Copy.Name, s.Copy.At, s.Copy.KeyID = name, s.Local.At, s.Local.KeyID
+	s.Copy.Place, s.Copy.Target = s.target.Endpoint, s.target.ID
+	s.Copy.IsBesideStore = isSameDisk(s.target.Endpoint, k.Config.Data)
+	return k.update(ctx, func(stored *state) { stored.Copy = s.Copy }) // The nodes begin to copy the journal.
+}
+
+func (k *Keeper) sendImages(ctx context.Context, a backuptarget.Archive, s situation, head backup.Head, files map[string]bool) error {
+	var lacking error
 	for _, image := range head.Images {
-		file := filepath.Join(dir, ImagesDir, image.Name)
-		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-			lacksImages = lacksImages || !files[image.Name]
-		} else if !files[image.Name] {
-			if err := a.Put(ctx, image.Name, file, k.dir); err != nil {
-				return false, err
+		if files[image.Name] {
+			continue
+		}
+		file := filepath.Join(k.dir, s.Local.Name, ImagesDir, image.Name)
+		if _, err := os.Stat(file); err == nil {
+			if err := k.put(ctx, a, image.Name, file); err != nil {
+				return err
 			}
+		} else if s.Local.Error != "" { // Otherwise the image has been deleted.
+			lacking = errors.New("the copy lacks the image files that the backup lacks")
 		}
 	}
-	return lacksImages, nil
+	return lacking
+}
+
+// check reads the archive when that is due. Damage stays reported until a later check passes.
+func check(ctx context.Context, a backuptarget.Archive, s *situation) error {
+	age := s.now.Sub(s.Copy.CheckedAt).Abs()
+	if age < checkEvery && (s.Copy.Flaw == "" || age < recheckEvery) {
+		return nil
+	}
+	err := a.Check(ctx)
+	if err != nil && !isDamage(err) {
+		return err
+	}
+	s.Copy.CheckedAt, s.Copy.Flaw = s.now, describe(err)
+	return nil
 }
 
 // prune removes the expired backups, and then the files that no backup needs.
 func (k *Keeper) prune(ctx context.Context, a backuptarget.Archive, s situation) error {
 	labels, err := readLabels(ctx, a)
-	if err != nil {
+	if err != nil || s.Local.Flaw != "" { // See expire.
 		return err
 	}
 	for _, name := range expiredCopies(k.policy, labels, s) {
@@ -153,7 +169,7 @@ func (k *Keeper) prune(ctx context.Context, a backuptarget.Archive, s situation)
 func expiredCopies(p policy, labels map[string]label, s situation) []string {
 	names, spared := slices.Sorted(maps.Keys(labels)), ""
 	for _, name := range names {
-		if slices.Contains(s.ExportedKeys, labels[name].KeyID) {
+		if slices.Contains(s.ExportedKeys, labels[name].KeyID) && !timeOf(name).After(s.now) {
 			spared = name
 		}
 	}

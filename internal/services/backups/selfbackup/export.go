@@ -2,16 +2,23 @@ package selfbackup
 
 import (
 	"context"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 )
 
+const (
+	// fileKeyPrefix begins the ID of a master key that is not in Vault.
+	fileKeyPrefix = "file:"
+	markerPrefix  = "key-exported-"
+)
+
 // exportMarker is an empty file, so that it counts whoever owns it. The store cannot take the note directly, because a
 // running hcpd keeps other processes out of SQLite.
 func exportMarker(dataDir, keyID string) string {
-	return filepath.Join(dataDir, "key-exported-"+strings.TrimPrefix(keyID, "file:"))
+	return filepath.Join(dataDir, markerPrefix+strings.TrimPrefix(keyID, fileKeyPrefix))
 }
 
 // NoteExport tells the node that uses a data directory that a master key has been exported.
@@ -24,15 +31,17 @@ func (k *Keeper) hasExported(keyID string) bool {
 	return err == nil
 }
 
-// RecordExport tells the other nodes, and later backups, of an export on this node.
+// RecordExport tells the other nodes, and later backups, of the exports on this node.
 func (k *Keeper) RecordExport(ctx context.Context) error {
-	id := k.keyID()
-	if id == "" || !k.hasExported(id) {
+	markers, _ := fs.Glob(os.DirFS(k.Config.Data), markerPrefix+"*") // It fails only for a malformed pattern.
+	if len(markers) == 0 {
 		return nil
 	}
 	return k.update(ctx, func(s *state) {
-		if !slices.Contains(s.ExportedKeys, id) {
-			s.ExportedKeys = append(s.ExportedKeys, id)
+		for _, marker := range markers {
+			if id := fileKeyPrefix + strings.TrimPrefix(marker, markerPrefix); !slices.Contains(s.ExportedKeys, id) {
+				s.ExportedKeys = append(s.ExportedKeys, id)
+			}
 		}
 	})
 }

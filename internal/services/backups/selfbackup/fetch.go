@@ -78,15 +78,15 @@ func errDamaged(cause error) error {
 
 // Open chooses a backup by its name, or the Latest of the installation whose key this is. It never falls back to an older
 // backup by itself.
-func Open(ctx context.Context, site backuptarget.Site, unlock Unlock, name string) (Copy, error) {
+func Open(ctx context.Context, site backuptarget.Site, unlock Unlock, name string, now time.Time) (Copy, error) {
 	all, err := List(ctx, site, unlock)
 	if err != nil {
 		return Copy{}, err
 	}
-	return choose(all, name)
+	return choose(all, name, now)
 }
 
-func choose(all []Copy, name string) (Copy, error) {
+func choose(all []Copy, name string, now time.Time) (Copy, error) {
 	const listHint = "choose one from hcpd backup list"
 	var own []string
 	for _, c := range all {
@@ -103,6 +103,9 @@ func choose(all []Copy, name string) (Copy, error) {
 	for _, c := range slices.Backward(all) {
 		if name != Latest && c.Name != name || len(own) > 0 && !slices.Contains(own, c.Installation) {
 			continue
+		}
+		if name == Latest && timeOf(c.Name).After(now.Add(time.Hour)) {
+			return c, hcp.Errorf(hcp.CodeConflict, "ambiguous", "%s is dated in the future, so a clock is or was wrong", c.Name).WithHint(listHint)
 		}
 		if c.Err != nil && hcp.AsError(c.Err).Reason == "key_mismatch" {
 			return c, hcp.Errorf(hcp.CodeUnavailable, "key_mismatch", "the master key does not open the backup %s", c.Name).

@@ -68,6 +68,9 @@ func (k *Keeper) mirror(ctx context.Context, s situation) error {
 	if err != nil {
 		return err
 	}
+	if exists, err := a.Exists(ctx); err != nil || !exists { // Notes in a bucket would keep the leader from creating it again.
+		return cmp.Or(err, errors.New("the target has lost HCP's backups"))
+	}
 	notes := a.SealedNotes(journalFolder)
 	versions, err := listVersions(ctx, notes)
 	for name, size := range sizes {

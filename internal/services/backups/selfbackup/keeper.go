@@ -29,7 +29,7 @@ type Deps struct {
 	Config       config.Config
 	Installation string
 	Store        persistence.Store
-	Keys         *secrets.Envelope
+	Sealer       persistence.Sealer
 	Vault        *backuptarget.Vault
 	Clock        clock.Clock
 	Log          *slog.Logger
@@ -37,7 +37,7 @@ type Deps struct {
 	JournalDir string
 
 	// Write creates a backup that only lists the image files, and restores it into the scratch directory as a test.
-	Write func(ctx context.Context, file, scratch string) error
+	Write func(ctx context.Context, file, scratch string, withAnnexes bool) error
 	// OpenImage reads an image file wherever it is. NOT_FOUND if the image has been deleted.
 	OpenImage func(context.Context, hcp.ImageID) (io.ReadCloser, error)
 	// FreeSpace measures the file system of a directory.
@@ -51,9 +51,13 @@ type Keeper struct {
 	policy    policy
 	startedAt time.Duration
 
-	backupRetry, copyRetry retry
-	inspectedAt            time.Duration // when this process last found the copy complete
-	inspected              string        // the target and the name of that copy
+	backupRetry retry
+	// unrecorded is the last backup while the store refuses to record it.
+	unrecorded *result
+
+	copyRetry   retry
+	inspectedAt time.Duration // when this process last found the copy complete
+	inspected   string        // the target and the name of that copy
 
 	mirrored    mirrored
 	mirrorFault atomic.Pointer[string]
@@ -80,7 +84,7 @@ const (
 	sampleDelay = time.Hour
 )
 
-// Start runs the backups on the leader, and on every node the copy of the journal, which a long backup must not delay.
+// Start runs each duty in a worker of its own, so that neither a hung target nor a long backup delays the others.
 func (k *Keeper) Start(isLeader func() bool) (stop func()) {
 	every := min(lookEvery, k.policy.interval)
 	start := func(failure string, isLeader func() bool, work func(context.Context) error) func() {
@@ -89,6 +93,7 @@ func (k *Keeper) Start(isLeader func() bool) (stop func()) {
 	}
 	stops := []func(){
 		start("failed to back up HCP", isLeader, k.BackUp),
+		start("failed to copy the backup of HCP", isLeader, k.Copy),
 		start("failed to copy the journal of revocations", nil, k.MirrorJournal),
 		start("failed to record the export of the master key", nil, k.RecordExport),
 	}
@@ -105,10 +110,12 @@ type situation struct {
 	now time.Time
 	// target is the default one. It is nil if that is simulated or closed.
 	target *backuptarget.Target
-	// keyID names the master key, and is empty if Vault has it.
+	// keyID names the store's newest master key, which this node need not have.
 	keyID string
 
-	isObserving, isSample bool
+	isObserving bool
+	// isSample says that this is the world of hcpd --dev, whose further nodes need not have that flag.
+	isSample bool
 }
 
 func (k *Keeper) look(ctx context.Context) (s situation, _ error) {
@@ -123,42 +130,55 @@ func (k *Keeper) look(ctx context.Context) (s situation, _ error) {
 	if len(targets) > 0 && !targets[0].IsSimulated() && !targets[0].IsClosed() {
 		s.target = &targets[0]
 	}
-	// Only one of several nodes needs to have the flag --dev.
-	s.isSample = k.Config.Dev || k.Config.IsShared() && slices.ContainsFunc(targets, backuptarget.Target.IsSimulated)
-	s.now, s.keyID, s.isObserving = k.Clock.Now(), k.keyID(), hcp.Freezes(freezes).Observing() != nil
+	isReal := func(t backuptarget.Target) bool { return !t.IsSimulated() }
+	s.isSample = k.Config.Dev || len(targets) > 0 && !slices.ContainsFunc(targets, isReal)
+	s.now, s.isObserving = k.Clock.Now(), hcp.Freezes(freezes).Observing() != nil
+	dataKeys, err := k.Store.FindRingKey(ctx, secrets.DataKeys)
+	if err != nil {
+		return s, err
+	}
+	if s.keyID, err = secrets.MasterKeyID(dataKeys); err != nil {
+		return s, err
+	}
 	s.state, _, err = readState(ctx, k.Store)
 	return s, err
 }
 
-func (k *Keeper) keyID() string {
-	if k.Config.Vault.Address != "" {
-		return ""
-	}
-	return k.Keys.MasterKeyID()
+// mayWork is false in observe mode, because a restored store must not displace newer backups.
+func (k *Keeper) mayWork(s situation) bool {
+	isEarly := s.isSample && k.Clock.Mono()-k.startedAt < min(sampleDelay, k.policy.interval)
+	return !k.policy.isDisabled && !s.isObserving && !isEarly
 }
 
-// BackUp does what is due. In observe mode that is nothing, because a restored store must not displace newer backups.
+// BackUp creates a local backup if one is due, and applies the retention.
 func (k *Keeper) BackUp(ctx context.Context) error {
-	if k.policy.isDisabled {
-		return nil
-	}
 	s, err := k.look(ctx)
-	if err != nil || s.isObserving || s.isSample && k.Clock.Mono()-k.startedAt < min(sampleDelay, k.policy.interval) {
+	if err != nil || !k.mayWork(s) || !k.backupRetry.isDue(k.Clock.Mono()) {
 		return err
 	}
-	var localErr, copyErr error
-	if k.backupRetry.isDue(k.Clock.Mono()) {
-		localErr = k.keepLocal(ctx, &s)
-		k.backupRetry.note(k.Clock.Mono(), localErr)
-		s.Local = s.Local.ended(localErr)
-		localErr = errors.Join(localErr, k.update(ctx, func(stored *state) { stored.Local = s.Local }))
+	if k.unrecorded != nil {
+		s.Local, k.unrecorded = *k.unrecorded, nil
 	}
-	if s.target != nil && s.Local.Name != "" && s.Local.Place == k.Config.Node && k.copyRetry.isDue(k.Clock.Mono()) {
-		copyErr = k.keepCopy(ctx, &s)
-		k.copyRetry.note(k.Clock.Mono(), copyErr)
-		copyErr = errors.Join(copyErr, k.update(ctx, func(stored *state) { stored.Copy = s.Copy.ended(copyErr) }))
+	err = k.keepLocal(ctx, &s)
+	k.backupRetry.note(k.Clock.Mono(), err)
+	s.Local = s.Local.ended(err)
+	recordErr := k.update(ctx, func(stored *state) { stored.Local = s.Local })
+	if recordErr != nil {
+		k.unrecorded = &s.Local
 	}
-	return errors.Join(localErr, copyErr)
+	return errors.Join(err, recordErr)
+}
+
+// Copy brings the default target up to date with this node's last backup.
+func (k *Keeper) Copy(ctx context.Context) error {
+	s, err := k.look(ctx)
+	if err != nil || !k.mayWork(s) || s.target == nil || s.Local.Place != k.Config.Node || !k.copyRetry.isDue(k.Clock.Mono()) {
+		return err
+	}
+	err = k.keepCopy(ctx, &s)
+	err = errors.Join(err, k.update(ctx, func(stored *state) { stored.Copy = s.Copy.ended(err) }))
+	k.copyRetry.note(k.Clock.Mono(), err)
+	return err
 }
 
 // retry doubles the pause after each failure, from five seconds to 21 minutes.

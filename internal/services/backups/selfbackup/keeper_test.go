@@ -41,6 +41,8 @@ type world struct {
 	time *calendar
 	key  *secrets.KeyFile
 	room int
+
+	annexFault error
 }
 
 func (w *world) must(err error) {
@@ -65,9 +67,12 @@ func newWorld(t *testing.T) *world {
 		Seed: func(context.Context) ([]byte, error) { return []byte("seed"), nil },
 	}
 	w.Keeper = New(Deps{
-		Config: config.Config{Data: data, Node: "n1"}, Installation: "one", Store: store, Keys: keys, Clock: w.time,
+		Config: config.Config{Data: data, Node: "n1"}, Installation: "one", Store: store, Sealer: keys, Clock: w.time,
 		Vault: &backuptarget.Vault{Providers: providers}, Log: slog.New(slog.DiscardHandler), JournalDir: filepath.Join(data, "revocations"),
-		Write: func(ctx context.Context, file, _ string) error {
+		Write: func(ctx context.Context, file, _ string, withAnnexes bool) error {
+			if withAnnexes && w.annexFault != nil {
+				return w.annexFault
+			}
 			from, err := sqlite.OwnSource(database)
 			w.must(err)
 			_, err = backup.Create(ctx, from, file, "1.2.3", w.time.Now(), backup.Contents{})
@@ -94,7 +99,7 @@ func (w *world) put(kind persistence.RecordKind, id, parent string, value any) {
 // nextDay lets a day pass, and runs the leader's step.
 func (w *world) nextDay() error {
 	w.time.passed += day
-	return w.BackUp(w.t.Context())
+	return errors.Join(w.BackUp(w.t.Context()), w.Copy(w.t.Context()))
 }
 
 func (w *world) expectLocal(days ...int) {
@@ -140,9 +145,34 @@ func TestTheLastGoodBackupSurvivesAFullDiskAndObserveMode(t *testing.T) {
 		t.Error("the status still reports the failure")
 	}
 
+	w.annexFault = errors.New("the file is malformed")
+	w.must(w.nextDay())
+	w.expectLocal(3, 5, 6)
+	if !w.reports("lacks the messages") {
+		t.Error("the status does not report the backup without messages")
+	}
+
 	w.put(persistence.RecordFreeze, "f1", "", hcp.Observe("f1", "restored", noon))
 	w.must(w.nextDay())
-	w.expectLocal(3, 5)
+	w.expectLocal(3, 5, 6)
+}
+
+func TestARotationOnAnotherNodeNeedsANewExport(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.must(NoteExport(w.Config.Data, w.key.ID()))
+	if w.reports("master_key_not_exported") {
+		t.Error("the export does not count")
+	}
+	otherKey, err := secrets.OpenKeyFile(filepath.Join(w.Config.Data, "hcp.key"), false)
+	w.must(err)
+	other, err := secrets.OpenEnvelope(t.Context(), w.Store, otherKey, nil, nil)
+	w.must(err)
+	_, err = other.Rotate(t.Context())
+	w.must(err)
+	if !w.reports("master_key_not_exported") {
+		t.Error("the export of the former key still counts")
+	}
 }
 
 func TestATargetHasTheRecentBackupsAndTheJournal(t *testing.T) {

@@ -20,7 +20,8 @@ const passwordPlace = "backup/control-plane"
 // label leads from the master key to the archive's password, without the store. It is not encrypted as a whole.
 type label struct {
 	Release string `json:"release"`
-	KeyID   string `json:"key_id,omitempty"`
+	// KeyID names a master key that opens both the label and the backup. It is empty if there was a rotation in between.
+	KeyID string `json:"key_id,omitempty"`
 	// DataKeys are wrapped with the master key, as in the store, and Password is sealed with them.
 	DataKeys []byte `json:"data_keys"`
 	Password []byte `json:"password"`
@@ -37,15 +38,18 @@ func (k *Keeper) putLabel(ctx context.Context, a backuptarget.Archive, of result
 	if err != nil {
 		return err
 	}
-	l := label{Release: head.Release, KeyID: of.KeyID}
+	l := label{Release: head.Release}
 	for _, image := range head.Images {
 		l.Images = append(l.Images, image.Name)
 	}
-	if l.Password, err = k.Keys.Seal([]byte(password), passwordPlace); err != nil {
+	if l.Password, err = k.Sealer.Seal([]byte(password), passwordPlace); err != nil {
 		return err
 	}
 	if l.DataKeys, err = k.Store.FindRingKey(ctx, secrets.DataKeys); err != nil {
 		return err
+	}
+	if id, err := secrets.MasterKeyID(l.DataKeys); err == nil && id == of.KeyID {
+		l.KeyID = id
 	}
 	content, _ := json.Marshal(l) // Strings and bytes always encode.
 	return a.Notes(labelFolder).Write(ctx, of.Name, content)

@@ -54,10 +54,14 @@ func (k *Keeper) keepLocal(ctx context.Context, s *situation) error {
 	} else if s.Local.Error == "" {
 		return nil
 	}
-	if err := k.guarded(ctx, func(ctx context.Context) error { return k.addImages(ctx, s.Local.Name) }); err != nil {
-		return err
-	}
-	if present, err = k.present(); err != nil {
+	err = k.guarded(ctx, func(ctx context.Context) error { return k.addImages(ctx, s.Local.Name) })
+	return cmp.Or(err, k.expire(*s))
+}
+
+// expire keeps everything while the last backup lacks the messages, which only the older ones may have then.
+func (k *Keeper) expire(s situation) error {
+	present, err := k.present()
+	if err != nil || s.Local.Flaw != "" {
 		return err
 	}
 	for _, name := range k.policy.expired(present, s.now) {
@@ -72,41 +76,35 @@ func (k *Keeper) guarded(ctx context.Context, work func(context.Context) error) 
 
 func (k *Keeper) remove(name string) error { return os.RemoveAll(filepath.Join(k.dir, name)) }
 
-// removeOldest reports false if only the last good backup, or only one, is left.
-func (k *Keeper) removeOldest(lastGood string) (hasRemoved bool, _ error) {
-	present, err := k.present()
-	if err != nil || len(present) < 2 {
-		return false, err
-	}
-	oldest := slices.DeleteFunc(present, func(name string) bool { return name == lastGood })[0]
-	k.Log.Warn("removing a backup of HCP early, because its disk is nearly full", "backup", filepath.Join(k.dir, oldest))
-	return true, k.remove(oldest)
-}
-
-// yieldSpace gives up the oldest backup when something else has filled the disk.
-func (k *Keeper) yieldSpace(lastGood string) error {
+// yieldSpace gives up the oldest backup when something else has filled the disk. It spares the newest and the recorded
+// one, which differ after a restore.
+func (k *Keeper) yieldSpace(recorded string) error {
 	if space, err := k.FreeSpace(k.dir); err != nil || !space.IsLow() {
 		return nil // The directory need not exist yet.
 	}
-	_, err := k.removeOldest(lastGood)
-	return err
+	present, err := k.present()
+	older := slices.DeleteFunc(present[:max(len(present)-1, 0)], func(name string) bool { return name == recorded })
+	if err != nil || len(older) == 0 {
+		return err
+	}
+	k.Log.Warn("removing a backup of HCP early, because its disk is nearly full", "backup", filepath.Join(k.dir, older[0]))
+	return k.remove(older[0])
 }
 
-// write makes room at the cost of older backups, because a current one matters more.
+// write falls back to the store alone, so that damaged messages, or too many, do not leave the tenants' keys without a backup.
 func (k *Keeper) write(ctx context.Context, s *situation) error {
 	name := nameAt(s.now)
-	for {
-		err := k.guarded(ctx, func(ctx context.Context) error { return k.writeAs(ctx, name) })
-		if err == nil {
-			break
-		} else if hcp.AsError(err).Reason != reasonDiskFull {
-			return err
-		}
-		if hasRemoved, removeErr := k.removeOldest(s.Local.Name); !hasRemoved || removeErr != nil {
-			return errors.Join(err, removeErr)
-		}
+	try := func(withAnnexes bool) error {
+		return k.guarded(ctx, func(ctx context.Context) error { return k.writeAs(ctx, name, withAnnexes) })
+	}
+	first := try(true)
+	if first != nil && (ctx.Err() != nil || try(false) != nil) {
+		return first
 	}
 	s.Local = result{Name: name, At: s.now, Place: k.Config.Node, KeyID: s.keyID}
+	if first != nil {
+		s.Local.Flaw = "the last one lacks the messages of queues: " + describe(first)
+	}
 	if s.target != nil {
 		s.Local.Target = s.target.ID
 	}
@@ -114,14 +112,14 @@ func (k *Keeper) write(ctx context.Context, s *situation) error {
 	return nil
 }
 
-func (k *Keeper) writeAs(ctx context.Context, name string) error {
+func (k *Keeper) writeAs(ctx context.Context, name string, withAnnexes bool) error {
 	unfinished := filepath.Join(k.dir, unfinishedDir)
 	if err := errors.Join(os.RemoveAll(unfinished), os.Mkdir(unfinished, 0o700)); err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(unfinished) }() // The next backup tries again.
 	file := filepath.Join(unfinished, StoreFile)
-	if err := k.Write(ctx, file, unfinished); err != nil {
+	if err := k.Write(ctx, file, unfinished, withAnnexes); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Join(k.dir, name), 0o700); err != nil {

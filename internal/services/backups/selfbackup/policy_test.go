@@ -28,9 +28,9 @@ func ago(d time.Duration) string { return nameAt(noon.Add(-d)) }
 
 // safe is an installation that has a recent copy on its target, and whose key has been exported.
 func safe() situation {
-	s := situation{now: noon, keyID: "k1", target: &backuptarget.Target{Provider: backend.Provider{ID: "t1", Name: "nas", Endpoint: "/nas"}}}
-	s.Local = result{Name: ago(time.Hour), At: noon.Add(-time.Hour), Place: "n1", Target: "t1", KeyID: "k1"}
-	s.Copy, s.ExportedKeys = s.Local, []string{"k1"}
+	s := situation{now: noon, keyID: "file:1", target: &backuptarget.Target{Provider: backend.Provider{ID: "t1", Name: "nas", Endpoint: "/nas"}}}
+	s.Local = result{Name: ago(time.Hour), At: noon.Add(-time.Hour), Place: "n1", Target: "t1", KeyID: "file:1"}
+	s.Copy, s.ExportedKeys = s.Local, []string{"file:1"}
 	s.Copy.Place = "/nas"
 	return s
 }
@@ -54,8 +54,8 @@ func TestWhatIsDueAndWhatTheStatusReports(t *testing.T) {
 		"the same disk":      {func(s *situation) { s.Copy.IsBesideStore = true }, false, "hcp_backup_only_local"},
 		"a full target":      {func(s *situation) { s.Copy.Error = "full" }, false, "hcp_backup_copy_failing"},
 		"a failed backup":    {func(s *situation) { s.Local.Error, s.isSample = "full", true }, false, "hcp_backup_failing"},
-		"a rotated key":      {func(s *situation) { s.keyID = "k2" }, true, "master_key_not_exported"},
-		"a key in Vault":     {func(s *situation) { s.keyID, s.Local.KeyID, s.ExportedKeys = "", "", nil }, false, ""},
+		"a rotated key":      {func(s *situation) { s.keyID = "file:2" }, true, "master_key_not_exported"},
+		"a key in Vault":     {func(s *situation) { s.keyID, s.Local.KeyID = "vault:1", "vault:1" }, false, ""},
 	} {
 		s := safe()
 		c.change(&s)
@@ -83,7 +83,7 @@ func TestRetention(t *testing.T) {
 			t.Errorf("%s: %v expire, want %v", name, got, c.expired)
 		}
 	}
-	labels := map[string]label{ago(9 * day): {KeyID: "k1"}, ago(8 * day): {KeyID: "k1"}, ago(day): {KeyID: "k2"}, ago(0): {KeyID: "k2"}}
+	labels := map[string]label{ago(9 * day): {KeyID: "file:1"}, ago(8 * day): {KeyID: "file:1"}, ago(day): {KeyID: "file:2"}, ago(0): {KeyID: "file:2"}}
 	if got := expiredCopies(daily, labels, safe()); !slices.Equal(got, []string{ago(9 * day)}) {
 		t.Errorf("%v expire, but the last copy that the exported key opens must stay", got)
 	}
@@ -103,9 +103,10 @@ func TestARestoreNeverFallsBackToAnotherBackup(t *testing.T) {
 		{[]Copy{own, rotated}, own.Name, own.Name},
 		{[]Copy{own, twin}, Latest, "ambiguous"},
 		{[]Copy{own}, "yesterday", "no_backup"},
+		{[]Copy{own, {Name: ago(-day), Installation: "a"}}, Latest, "ambiguous"},
 		{nil, Latest, "no_backup"},
 	} {
-		chosen, err := choose(c.all, c.name)
+		chosen, err := choose(c.all, c.name, noon)
 		if err != nil {
 			chosen.Name = hcp.AsError(err).Reason
 		}

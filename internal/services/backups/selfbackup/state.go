@@ -35,8 +35,10 @@ type result struct {
 	// CheckedAt is when all data on the target was last read.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 	// IsBesideStore says that the target is on the file system of the node's data directory.
-	IsBesideStore bool   `json:"beside_store,omitempty"`
-	Error         string `json:"error,omitempty"`
+	IsBesideStore bool `json:"beside_store,omitempty"`
+	// Flaw says what is wrong with that backup, and Error why the last attempt has failed.
+	Flaw  string `json:"flaw,omitempty"`
+	Error string `json:"error,omitempty"`
 }
 
 func (r result) ended(err error) result {

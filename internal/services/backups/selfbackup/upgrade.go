@@ -15,7 +15,7 @@ import (
 const keptUpgrades = 3
 
 // BeforeUpgrade writes the backup of a schema version into the guard's directory, in place of an earlier one of that
-// version. write is as Deps.Write.
+// version. write creates and verifies the file.
 func BeforeUpgrade(ctx context.Context, g Guard, schema int64, write func(ctx context.Context, file, scratch string) error,
 ) (path string, _ error) {
 	path = filepath.Join(g.Dir, fmt.Sprintf("before-upgrade-from-schema-%03d.backup", schema))
