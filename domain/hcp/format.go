@@ -118,6 +118,10 @@ const FormatImageReplicas Format = "image-replicas"
 // FormatZoneSpread allows placement groups with RuleZoneAntiAffinity. Earlier releases would take that rule for affinity.
 const FormatZoneSpread Format = "zone-spread"
 
+// FormatKeyVersionGaps allows a vault key whose version numbers skip some. Earlier releases would take the key for damaged,
+// and would lose its numbers in a rotation.
+const FormatKeyVersionGaps Format = "key-version-gaps"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -134,6 +138,7 @@ func Formats() []Format {
 		FormatImageReplicas,
 		FormatInstallationID,
 		FormatKafka,
+		FormatKeyVersionGaps,
 		FormatMetering,
 		FormatOwnerOverride,
 		FormatPoolSelection,

@@ -48,7 +48,8 @@ func (r *Keyring) decrypt(ctx context.Context, k Key, ciphertext string, associa
 	case len(raw) < cryptofmt.NonRawPrefixSize || raw[0] != cryptofmt.TinkStartByte:
 		return nil, 0, damaged("ciphertext", "it does not begin like one of HCP's")
 	case binary.BigEndian.Uint32(raw[1:]) != v.ID:
-		return nil, 0, wrongKey("version %d of the key %s did not encrypt it, unless its beginning is damaged", number, k.Name)
+		return nil, 0, wrongKey("the input comes from another key: version %d of the key %s did not encrypt it, unless its beginning is damaged",
+			number, k.Name)
 	}
 	primitive, err := v.aead()
 	if err != nil {

@@ -38,6 +38,8 @@ type KeyStatus struct {
 	Private struct {
 		// LatestID is random, and tells the latest version from a lost one that had its number.
 		LatestID uint32 `json:"latest_id"`
+		// FirstCreatedAt is when the lost key was created whose ID this one has taken over; see Keyring.Recover.
+		FirstCreatedAt time.Time `json:"first_created_at,omitzero"`
 	} `json:"private"`
 }
 

@@ -224,19 +224,23 @@ func TestARestoreHoldsThePurgeUntilItIsReviewed(t *testing.T) {
 	w.expectSealed(id)
 }
 
-// backUp returns a function that puts a key's row and its sealed versions back as they are now.
+// backUp returns a function that puts a resource's row and what it has sealed back as they are now.
 func (w *world) backUp(id string) (restore func()) {
 	ctx := w.t.Context()
 	old, err := w.Store.LoadResource(ctx, id)
 	w.must(err)
-	versions := persistence.SecretChange{Name: old.Resource.SecretName("versions")}
-	versions.Sealed, err = w.Store.Secret(ctx, versions.Name)
-	w.must(err)
+	var sealed []persistence.SecretChange
+	for _, name := range old.Resource.Secrets {
+		secret := persistence.SecretChange{Name: old.Resource.SecretName(name)}
+		secret.Sealed, err = w.Store.Secret(ctx, secret.Name)
+		w.must(err)
+		sealed = append(sealed, secret)
+	}
 	return func() {
 		now, err := w.Store.LoadResource(ctx, id)
 		w.must(err)
 		w.must(w.Store.Commit(ctx, persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorResource, ID: id},
-			Epoch: now.Epoch, Seq: now.Seq, Resource: &old.Resource, Secrets: []persistence.SecretChange{versions}}))
+			Epoch: now.Epoch, Seq: now.Seq, Resource: &old.Resource, Secrets: sealed}))
 		w.keys = keyvault.NewKeyring(w.Store, w.Sealer())
 	}
 }
@@ -272,8 +276,8 @@ func TestARotationAfterARestoreKeepsEverySpare(t *testing.T) {
 	w.run("", "key update k", body{"rotation_days": 0})
 	w.run("", "key rotate k", nil)
 	w.expectPlaintext("k", ciphertext, "text")
-	if next := w.encrypt("k", "text"); !strings.HasPrefix(next, "vault:v3:") {
-		t.Errorf("the rotation has made a spare the latest version: %s", next)
+	if latest := w.key("k").Status.LatestVersion; latest <= 2 {
+		t.Errorf("the rotation has made the spare %d the latest version", latest)
 	}
 }
 

@@ -42,6 +42,10 @@ type keyVersion struct {
 	ID        uint32    `json:"id"`
 	CreatedAt time.Time `json:"created_at,omitzero"` // It is zero in a spare.
 	Keyset    []byte    `json:"keyset"`
+	// Skipped is how many numbers are left out between the previous version and this one.
+	Skipped int `json:"skipped,omitempty"`
+
+	number int
 }
 
 const versionsSecret = "versions"
@@ -62,7 +66,18 @@ func readVersions(ctx context.Context, store persistence.Store, sealer persisten
 	if err == nil {
 		err = json.Unmarshal(plain, &versions)
 	}
+	for i := range versions {
+		versions[i].number = lastNumber(versions[:i]) + versions[i].Skipped + 1
+	}
 	return versions, err
+}
+
+// lastNumber is 0 without any version.
+func lastNumber(versions []keyVersion) int {
+	if len(versions) == 0 {
+		return 0
+	}
+	return versions[len(versions)-1].number
 }
 
 func keepVersions(env kind.Env, versions []keyVersion) error {

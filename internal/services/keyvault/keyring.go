@@ -1,9 +1,10 @@
 package keyvault
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
-	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -33,8 +34,7 @@ const maxCached = 10 * MaxKeyVersions
 // openVersion is a version whose primitive is built when it is first needed.
 type openVersion struct {
 	keyVersion
-	number int
-	aead   func() (tink.AEAD, error)
+	aead func() (tink.AEAD, error)
 }
 
 // NewKeyring returns a Keyring with an empty cache.
@@ -44,9 +44,9 @@ func NewKeyring(store persistence.Store, sealer persistence.Sealer) *Keyring {
 
 // versions returns at least the versions that the key's row counts. Spares and newer versions can follow them.
 func (r *Keyring) versions(ctx context.Context, k Key) ([]openVersion, error) {
-	n := k.Status.LatestVersion
 	covers := func(versions []openVersion) bool {
-		return len(versions) >= n && versions[n-1].ID == k.Status.Private.LatestID && !versions[n-1].CreatedAt.IsZero()
+		i, exists := indexOf(versions, k.Status.LatestVersion)
+		return exists && versions[i].ID == k.Status.Private.LatestID && !versions[i].CreatedAt.IsZero()
 	}
 	r.mu.Lock()
 	versions := r.cached[k.ID]
@@ -60,13 +60,25 @@ func (r *Keyring) versions(ctx context.Context, k Key) ([]openVersion, error) {
 	}
 	versions = make([]openVersion, len(stored))
 	for i, v := range stored {
-		versions[i] = openVersion{v, i + 1, sync.OnceValues(v.newAEAD)}
+		versions[i] = openVersion{v, sync.OnceValues(v.newAEAD)}
 	}
 	if !covers(versions) {
-		return nil, hcp.Errorf(hcp.CodeInternal, "key_damaged", "the stored versions of the key do not match its record")
+		return nil, errKeyDamaged
 	}
 	r.remember(k.ID, versions)
 	return versions, nil
+}
+
+var errKeyDamaged = hcp.Errorf(hcp.CodeInternal, "key_damaged", "the stored versions of the key do not match its record")
+
+func indexOf(versions []openVersion, number int) (i int, exists bool) {
+	return slices.BinarySearchFunc(versions, number, func(v openVersion, n int) int { return cmp.Compare(v.number, n) })
+}
+
+// upToLatest leaves out what follows the latest version in the result of Keyring.versions.
+func upToLatest(versions []openVersion, k Key) []openVersion {
+	i, _ := indexOf(versions, k.Status.LatestVersion)
+	return versions[:i+1]
 }
 
 func (r *Keyring) remember(id string, versions []openVersion) {
@@ -90,7 +102,10 @@ func (v keyVersion) newAEAD() (tink.AEAD, error) {
 // Versions describes the versions of a key, oldest first.
 func (r *Keyring) Versions(ctx context.Context, k Key) ([]v1.KeyVersion, error) {
 	versions, err := r.versions(ctx, k)
-	all := make([]v1.KeyVersion, k.Status.LatestVersion)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]v1.KeyVersion, len(upToLatest(versions, k)))
 	for i := 0; err == nil && i < len(all); i++ {
 		all[i] = v1.KeyVersion{Version: versions[i].number, CreatedAt: versions[i].CreatedAt}
 		if k.Spec.Type != typeAES {
@@ -113,14 +128,16 @@ func (r *Keyring) version(ctx context.Context, k Key, p purpose, number int) (op
 	if err != nil {
 		return openVersion{}, err
 	}
-	if number > len(versions) {
-		return openVersion{}, wrongKey("it needs version %d, and the latest version of the key %s is %d", number, k.Name, k.Status.LatestVersion)
+	i, exists := indexOf(versions, number)
+	if !exists {
+		return openVersion{}, wrongKey("the input needs version %d, which is missing from the key %s; its latest version is %d",
+			number, k.Name, k.Status.LatestVersion)
 	}
-	return versions[number-1], nil
+	return versions[i], nil
 }
 
 func wrongKey(format string, args ...any) error {
-	return hcp.Errorf(hcp.CodeInvalidRequest, "wrong_key", "the input comes from another key: %s", fmt.Sprintf(format, args...)).
+	return hcp.Errorf(hcp.CodeInvalidRequest, "wrong_key", format, args...).
 		WithHint("use the project and the key that produced it, which may be a deleted key of the same name; " +
 			"if HCP's database has been restored from a backup, that version may have been lost")
 }

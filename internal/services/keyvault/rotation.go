@@ -2,10 +2,13 @@ package keyvault
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // A key with a schedule has spare versions after its latest one. The schedule only puts those into use, so a backup of the
@@ -46,61 +49,101 @@ func isRotationDue(k Key, at time.Time) bool {
 }
 
 func prepareKey(ctx context.Context, k *Key, env kind.Env) error {
+	if r, isRecovery := env.Request.Origin.(recovery); isRecovery {
+		return r.prepare(ctx, k, env)
+	}
 	if k.Stored == nil {
-		return advance(k, env, nil, 1)
+		return history{next: 1}.advance(k, env, 1)
 	} else if k.Stored.RotationDays == k.Spec.RotationDays {
 		return nil
 	}
-	versions, err := readVersions(ctx, env.Store, env.Sealer, *k)
+	h, err := readHistory(ctx, env, *k)
 	if err != nil {
 		return err
 	}
-	return advance(k, env, versions, k.Status.LatestVersion)
+	return h.advance(k, env, h.used)
 }
 
 // rotate adds a version. The commit is refused if the key has changed since it was read, so no version is overwritten.
 func rotate(ctx context.Context, k *Key, env kind.Env) error {
-	latest := k.Status.LatestVersion
-	if latest >= MaxKeyVersions {
-		return hcp.Errorf(hcp.CodeConflict, "too_many_versions", "the key has %d versions, which is the limit", latest).
-			WithHint("create a new key, and keep this one for what it has encrypted")
-	}
-	versions, err := readVersions(ctx, env.Store, env.Sealer, *k)
+	h, err := readHistory(ctx, env, *k)
 	if err != nil {
 		return err
 	}
+	if h.used >= MaxKeyVersions {
+		return hcp.Errorf(hcp.CodeConflict, "too_many_versions", "the key has %d versions, which is the limit", h.used).
+			WithHint("create a new key, and keep this one for what it has encrypted")
+	}
 	// The spares whose time has come have been in use if the store has gone back in time, of which HCP may not know.
-	scheduled := min(latest+k.Spec.dueSince(instant(k.Status.RotatedAt), env.Now), len(versions))
+	scheduled := min(h.used+k.Spec.dueSince(instant(k.Status.RotatedAt), env.Now), len(h.versions))
 	if env.Request.Origin == (onSchedule{}) {
-		return advance(k, env, versions, max(scheduled, latest+1))
+		return h.advance(k, env, max(scheduled, h.used+1))
+	}
+	// The new version follows all spares, because a backup has those under their numbers. After a restore, any of them may
+	// have been in use. They also stay while a node cannot read a key that skips their numbers.
+	if !h.isRestored && h.maySkip {
+		h.versions = h.versions[:scheduled]
+	}
+	return h.advance(k, env, len(h.versions)+1)
+}
+
+// history is the versions of a key while a request changes them.
+type history struct {
+	versions []keyVersion
+	used     int // how many of them are not spares
+	next     int // the lowest number that no version has had, not even a lost one
+
+	isRestored bool // The store has been restored at some time.
+	maySkip    bool // All nodes can read a key whose numbers have gaps.
+}
+
+func readHistory(ctx context.Context, env kind.Env, k Key) (h history, err error) {
+	if h.versions, err = readVersions(ctx, env.Store, env.Sealer, k); err != nil {
+		return h, err
+	}
+	h.used = slices.IndexFunc(h.versions, func(v keyVersion) bool { return v.number == k.Status.LatestVersion }) + 1
+	if h.used == 0 {
+		return h, errKeyDamaged
 	}
 	restore, err := ReadRestore(ctx, env.Store)
 	if err != nil {
-		return err
+		return h, err
 	}
-	if restore.At.IsZero() { // Otherwise any spare may have been in use after the backup, so the new version follows them all.
-		versions = versions[:scheduled]
+	h.next, h.isRestored = lastNumber(h.versions)+1, !restore.At.IsZero()
+	if restore.had(k.Meta) {
+		h.next = max(h.next, firstUnusedNumber(firstCreatedAt(k), restore.At))
 	}
-	return advance(k, env, versions, len(versions)+1)
+	h.maySkip, err = maySkipNumbers(ctx, env)
+	return h, err
 }
 
-// advance makes a version the latest, generates what is missing up to its last spare, and stores the result.
-func advance(k *Key, env kind.Env, versions []keyVersion, latest int) error {
-	for len(versions) < latest+k.Spec.spares() {
+func maySkipNumbers(ctx context.Context, env kind.Env) (bool, error) {
+	installation, _, err := persistence.ReadInstallation(ctx, env.Store)
+	return installation.FormatEnabled(hcp.FormatKeyVersionGaps), err
+}
+
+// advance puts versions into use until there are that many, generates what is missing up to the last spare, and stores the result.
+func (h history) advance(k *Key, env kind.Env, used int) error {
+	for ; len(h.versions) < used+k.Spec.spares(); h.next++ {
 		added, err := newKeyVersion(k.Spec.Type)
 		if err != nil {
 			return err
 		}
-		versions = append(versions, added)
+		added.number, added.Skipped = h.next, h.next-lastNumber(h.versions)-1
+		if added.Skipped > 0 && !h.maySkip {
+			return catalog.UpgradeIncomplete("a key from before a restore of HCP's database cannot get a new version")
+		}
+		h.versions = append(h.versions, added)
 	}
 	s := &k.Status
-	for ; s.LatestVersion < latest; s.LatestVersion++ {
-		next := &versions[s.LatestVersion]
-		next.CreatedAt, s.RotatedAt, s.Private.LatestID = env.Now.UTC(), stamp(env.Now), next.ID
+	for i := h.used; i < used; i++ {
+		next := &h.versions[i]
+		next.CreatedAt = env.Now.UTC()
+		s.LatestVersion, s.RotatedAt, s.Private.LatestID = next.number, stamp(env.Now), next.ID
 	}
 	s.NextRotationAt = ""
 	if k.Spec.RotationDays > 0 {
 		s.NextRotationAt = stamp(instant(s.RotatedAt).Add(k.Spec.period()))
 	}
-	return keepVersions(env, versions)
+	return keepVersions(env, h.versions)
 }

@@ -27,11 +27,6 @@ type SecretSpec struct {
 type SecretStatus struct {
 	LatestVersion int             `json:"latest_version" kind:"column" follows:"value,value_base64" doc:"The number of the latest version, or 0 if there is none"`
 	Versions      []SecretVersion `json:"versions,omitempty" follows:"value,value_base64" doc:"The versions, oldest first"`
-
-	Private struct {
-		// SkippedAt is the Restore.At of the last restore for which the numbers have skipped ahead.
-		SkippedAt time.Time `json:"skipped_at,omitzero"`
-	} `json:"private"`
 }
 
 // SecretVersion describes a version. Its value is a sealed secret of the store.

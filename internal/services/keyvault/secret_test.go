@@ -7,9 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
-	"github.com/lotuscloud/hcp/persistence"
 )
 
 func (w world) value(ref string, version int) (string, error) {
@@ -80,15 +78,13 @@ func TestANumberThatARestoreHasLostIsNotUsedAgain(t *testing.T) {
 	w.run("", "secret create", body{"name": "s", "value": "one"})
 	s, err := keyvault.FindSecret(t.Context(), w.Store, w.Project.ID, "s")
 	w.must(err)
-	written, err := time.Parse(time.RFC3339, s.Status.Versions[0].CreatedAt)
-	w.must(err)
-	w.Put(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: written.Add(time.Hour)})
+	w.resumeAt(s.CreatedAt.Add(time.Hour))
 	w.run("", "secret put s", body{"value": "two", "if_version": 1})
 	w.run("version_moved", "secret put s", body{"value": "stale", "if_version": 2})
 	w.expectUnreadable("s", 2, "no_version")
 	w.run("", "secret update s", body{"value": "three"})
-	w.expectValue("s", 4602, "two")
-	w.expectValue("s", 4603, "three")
+	w.expectValue("s", 37001, "two")
+	w.expectValue("s", 37002, "three")
 }
 
 func TestVersionsAreDeletedUndeletedAndDestroyed(t *testing.T) {

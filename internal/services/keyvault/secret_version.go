@@ -7,7 +7,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"time"
 	"unicode/utf8"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
@@ -80,20 +79,12 @@ func addVersion(s *Secret, env kind.Env, text, encoded string) error {
 	return env.Keep(added.sealedAs(), value)
 }
 
-// restoreGap is how many numbers a secret skips at least after a restore of the store.
-const restoreGap = 1000
-
 // skipLostVersions keeps a new version from taking the number of one that a restore has lost, which a client may have pinned
-// or may send as if_version. The gap grows with time, because the same backup may be restored again.
+// or may send as if_version.
 func skipLostVersions(ctx context.Context, s *Secret, store persistence.Store) error {
 	restore, err := ReadRestore(ctx, store)
-	if err == nil && restore.had(s.Meta) && !s.Status.Private.SkippedAt.Equal(restore.At) {
-		since := s.CreatedAt
-		if n := len(s.Status.Versions); n > 0 {
-			since = instant(s.Status.Versions[n-1].CreatedAt)
-		}
-		s.Status.LatestVersion += restoreGap + max(int(restore.At.Sub(since)/time.Second), 0)
-		s.Status.Private.SkippedAt = restore.At
+	if err == nil && restore.had(s.Meta) {
+		s.Status.LatestVersion = max(s.Status.LatestVersion, firstUnusedNumber(s.CreatedAt, restore.At)-1)
 	}
 	return err
 }

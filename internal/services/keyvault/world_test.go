@@ -31,6 +31,11 @@ type world struct {
 
 func newWorld(t *testing.T) world {
 	t.Parallel()
+	return newOtherWorld(t)
+}
+
+// newOtherWorld returns a further installation for the same test.
+func newOtherWorld(t *testing.T) world {
 	w := kindtest.NewWorld(t, keyvault.Kinds())
 	return world{w, t, keyvault.NewKeyring(w.Store, w.Sealer())}
 }

@@ -23,7 +23,7 @@ func (r *Keyring) Unwrap(ctx context.Context, project hcp.ProjectID, keyID, wrap
 	k, err := findKeyByID(ctx, r.store, project, keyID)
 	var secret []byte
 	if err == nil {
-		secret, _, err = r.decrypt(ctx, k, wrapped, []byte{forHCP})
+		secret, err = r.unwrap(ctx, k, wrapped)
 	}
 	if err == nil {
 		return secret, nil
@@ -33,6 +33,22 @@ func (r *Keyring) Unwrap(ctx context.Context, project hcp.ProjectID, keyID, wrap
 		return nil, hcp.KeyMissing(keyID)
 	}
 	return nil, cmp.Or(lookErr, err) // Without that answer, err could hide a lost key.
+}
+
+// unwrap falls back on the key's recovered passphrases if it lacks the version. A disabled key fails before that.
+func (r *Keyring) unwrap(ctx context.Context, k Key, wrapped string) ([]byte, error) {
+	secret, _, refusal := r.decrypt(ctx, k, wrapped, []byte{forHCP})
+	if !hcp.IsCode(refusal, hcp.CodeInvalidRequest) {
+		return secret, refusal
+	}
+	recovered, err := readRecovered(ctx, r.store, r.sealer, k)
+	if err != nil {
+		return nil, err
+	}
+	if passphrase, exists := recovered[wrapped]; exists {
+		return []byte(passphrase), nil
+	}
+	return nil, refusal
 }
 
 // CheckUsable fails unless a project's key can wrap and unwrap now.
@@ -50,7 +66,8 @@ func CheckWraps(ctx context.Context, store persistence.Store, project hcp.Projec
 }
 
 // IsLost reports whether a project, or every project if that is empty, lacks the key or the version that has wrapped a secret.
-// A disabled or deleted key is not lost. If wrapped is empty, only the key counts.
+// A disabled or deleted key is not lost, and neither is a secret that Recover has brought back.
+// If wrapped is empty, only the key counts.
 func (r *Keyring) IsLost(ctx context.Context, project hcp.ProjectID, keyID, wrapped string) (bool, error) {
 	k, exists, err := findAnywhere(ctx, r.store, keyID)
 	switch {
@@ -62,7 +79,7 @@ func (r *Keyring) IsLost(ctx context.Context, project hcp.ProjectID, keyID, wrap
 		return false, nil
 	}
 	k.Status.Disabled = false
-	_, _, err = r.decrypt(ctx, k, wrapped, []byte{forHCP})
+	_, err = r.unwrap(ctx, k, wrapped)
 	if hcp.IsCode(err, hcp.CodeInvalidRequest) {
 		return true, nil
 	}

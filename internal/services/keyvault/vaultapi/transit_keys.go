@@ -116,16 +116,17 @@ func (x *exchange) showKey(name string) (reply, error) {
 	if err := x.get(x.item(k.ID)+"/versions", &all); err != nil {
 		return reply{}, err
 	}
-	versions := object{}
+	versions, latest := object{}, 0
 	for _, v := range all.Versions {
 		versions[strconv.Itoa(v.Version)] = describeKeyVersion(k.Type, v)
+		latest = v.Version
 	}
 	encrypts := k.Type == otherDefaults["type"]
 	return x.respond(http.StatusOK, object{
 		"name":                   k.Name,
 		"type":                   k.Type,
 		"keys":                   versions,
-		"latest_version":         len(versions),
+		"latest_version":         latest,
 		"auto_rotate_period":     k.RotationDays * int(day.Seconds()),
 		"deletion_allowed":       !k.DeletionProtection,
 		"supports_encryption":    encrypts,
