@@ -79,6 +79,7 @@ func describeHardware(ctx context.Context, in saga.Input, b *hcp.Backup) error {
 		return err
 	}
 	b.Firmware, b.Bus = hardware.Firmware, string(hardware.Bus)
+	b.LacksTPM = b.LacksTPM || hardware.TPM // A template or an administrator may have added one of which the store does not know.
 	all, err := manager.Volumes(ctx, in.VM.ID, *in.VM.Ref)
 	if slices.ContainsFunc(all, func(v drivers.Volume) bool {
 		return v.IsAttached && !(v.IsOurs && slices.ContainsFunc(b.Disks, func(d hcp.BackupDisk) bool { return string(d.Volume) == v.Name }))

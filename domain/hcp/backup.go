@@ -20,6 +20,10 @@ const (
 	EventBackupFailed    EventType = "backup.failed"
 )
 
+// ConditionTPMNotIncluded is the condition of a backup that lacks the state of its VM's TPM. That does not affect its health,
+// because no other backup of the VM could do better.
+const ConditionTPMNotIncluded = "tpm_not_included"
+
 // CreatesCopy reports whether a kind of job creates a VM with blank disks and then fills them.
 func (k JobKind) CreatesCopy() bool { return k == JobClone || k == JobRestoreBackup }
 
@@ -57,6 +61,8 @@ type Backup struct {
 	Consistency Consistency `json:"consistency,omitempty"`
 	Firmware    Firmware    `json:"firmware,omitempty"`
 	Bus         string      `json:"bus,omitempty"` // of the boot disk
+	// LacksTPM is true if the VM had a TPM. No driver can read its state.
+	LacksTPM bool `json:"lacks_tpm,omitempty"`
 	// IsDetached is true if the only disk is a detached volume of a running VM.
 	IsDetached bool `json:"is_detached,omitempty"`
 	// TracksChanges is true if the disks get a Point where the hypervisor can track their changes.

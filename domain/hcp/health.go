@@ -66,7 +66,7 @@ const (
 // condition is ever overlooked.
 func (c Condition) Health() Health {
 	switch c.Type {
-	case "in_progress", "nodes_outdated", "restart_pending", "rolled_back":
+	case "in_progress", "nodes_outdated", "restart_pending", "rolled_back", ConditionTPMNotIncluded:
 		return HealthOK
 	case ConditionUnobserved, "nodes_unknown", "replicas_unknown", ConditionNotEvaluated:
 		return HealthUnknown

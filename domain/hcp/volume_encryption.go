@@ -12,7 +12,8 @@ const ReasonKeyMissing = "key_missing"
 // KeyMissing returns the error with ReasonKeyMissing.
 func KeyMissing(keyID string) *Error {
 	return Errorf(CodeConflict, ReasonKeyMissing, "the project lacks the key %s, or the version of it that opens an encrypted disk", keyID).
-		WithHint("use the project that has the key; after a restore of HCP's database, only a newer backup of that has it")
+		WithHint("use the project that has the key; if a restore of HCP's database has lost it, " +
+			"ask the operator to import a backup of the volume, which has its passphrase")
 }
 
 // IsKeyMissing reports whether an error has ReasonKeyMissing.

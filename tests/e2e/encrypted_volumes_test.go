@@ -142,6 +142,7 @@ func TestARestoredStoreFindsTheKeysOfVolumesAndBackups(t *testing.T) {
 	l.does(l.Delete("/volumes/data"))
 	l.does(l.Delete("/volumes/unreadable"))
 	restoreStore()
+	dropPassphrases(t, l.plane.Dir)
 
 	adopt := func(project string) harness.Response {
 		return ops.post("/v1/ops/clusters/"+l.plane.Sims[0].Cluster+"/adopt-volume",

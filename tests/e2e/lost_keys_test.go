@@ -29,13 +29,14 @@ func loseKeyVersion(t *testing.T) (l *scheduleLab, web hcp.VMView, volume string
 	l.does(l.attach("data", "web"))
 	l.backUp("of-vm", fields{"vm": "web"})
 	restoreStore()
-	done(t, l.post("/keys/disks/rotate", fields{})) // It has the number of the lost version.
+	done(t, l.post("/keys/disks/rotate", fields{}))
 	return l, web, volume
 }
 
 func TestNothingThatNeedsALostKeyVersionLooksHealthy(t *testing.T) {
 	t.Parallel()
 	l, web, volume := loseKeyVersion(t)
+	dropPassphrases(t, l.plane.Dir)
 	ops, cluster := volumeUser{l.node.Ops, t}, "/v1/ops/clusters/"+l.plane.Sims[0].Cluster
 
 	var found hcp.OrphanList

@@ -30,6 +30,7 @@ func (s *Service) resolveRestore(ctx context.Context, a *Attempt, backup string,
 		return nil, hcp.Errorf(hcp.CodeConflict, "not_a_vm", "the backup is of a volume, so it cannot become a VM").
 			WithHint("restore it with hcpctl volume create NAME --from-backup, or with the field from_backup of a new volume")
 	}
+	warnOfTPM(a, stored)
 	from, b := *stored.VM, stored.Backup
 	from.Image.Firmware = cmp.Or(b.Firmware, from.Image.Firmware)
 	if err := s.updateTemplate(ctx, a, &from, in.Flavor); err != nil {
@@ -80,6 +81,12 @@ func (s *Service) resolveRestore(ctx context.Context, a *Attempt, backup string,
 	}
 	p.restore.Backup, p.vm.FromBackup, p.vm.RestoredFrom = b, b.ID, b.ID
 	return p, nil
+}
+
+func warnOfTPM(a *Attempt, b catalog.StoredBackup) {
+	if warning := b.TPMWarning(); warning != "" {
+		a.Warnings = append(a.Warnings, warning)
+	}
 }
 
 // withMetadataOf defaults to the labels and the description of the source. Without its labels, the schedules and load

@@ -17,7 +17,7 @@ import (
 // RestoreInPlace asks a VM's owner to overwrite its disks with those of a backup. The body of the response to a dry run
 // is a v1.RestorePlan.
 func (s *Service) RestoreInPlace(ctx context.Context, a *Attempt, vm hcp.VM, in v1.RestoreInPlace) (hcp.Answer, error) {
-	restore, plan, err := s.resolveInPlace(ctx, vm, in)
+	restore, plan, err := s.resolveInPlace(ctx, a, vm, in)
 	if err != nil {
 		return s.replayOr(ctx, a.Request, err)
 	}
@@ -35,7 +35,8 @@ func (s *Service) RestoreInPlace(ctx context.Context, a *Attempt, vm hcp.VM, in 
 	return hcp.Answer{Status: http.StatusOK, Body: body, DryRun: true}, err
 }
 
-func (s *Service) resolveInPlace(ctx context.Context, vm hcp.VM, in v1.RestoreInPlace) (*hcp.RestoreInPlace, v1.RestorePlan, error) {
+func (s *Service) resolveInPlace(ctx context.Context, a *Attempt, vm hcp.VM,
+	in v1.RestoreInPlace) (*hcp.RestoreInPlace, v1.RestorePlan, error) {
 	var plan v1.RestorePlan
 	if err := s.requireFormat(ctx, hcp.FormatVMRestores, "VMs cannot be restored in place"); err != nil {
 		return nil, plan, err
@@ -44,6 +45,7 @@ func (s *Service) resolveInPlace(ctx context.Context, vm hcp.VM, in v1.RestoreIn
 	if err != nil {
 		return nil, plan, catalog.InField(err, "/backup")
 	}
+	warnOfTPM(a, stored)
 	b := stored.Backup
 	if b.Disks, plan, err = planInPlace(vm, stored, in.Disks); err != nil {
 		return nil, plan, err

@@ -34,6 +34,15 @@ type StoredBackup struct {
 	VerifiedFrom time.Time `json:"verified_from,omitzero"`
 }
 
+// TPMWarning returns what users must know if the backup's VM had a TPM, or else "". Backups of earlier releases have no LacksTPM.
+func (b StoredBackup) TPMWarning() string {
+	if !b.LacksTPM && (b.VM == nil || !b.VM.TPM) {
+		return ""
+	}
+	return "the backup does not include the state of the VM's TPM; if the guest keeps a disk key there, as BitLocker does, " +
+		"you need its recovery key to open a restored disk with any other TPM"
+}
+
 // VolumeMetadata is what a restored volume can inherit.
 type VolumeMetadata struct {
 	Labels      map[string]string `json:"labels,omitempty"`

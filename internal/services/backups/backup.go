@@ -195,8 +195,13 @@ func describe(ctx context.Context, o *Backup, env kind.Env) error {
 	if err != nil {
 		return err
 	}
-	b.Volumes, err = volumeMetadata(ctx, env.Store, o.Project, b.Disks)
-	return err
+	if b.Volumes, err = volumeMetadata(ctx, env.Store, o.Project, b.Disks); err != nil {
+		return err
+	}
+	if warning := b.TPMWarning(); warning != "" {
+		o.Warn("%s", warning)
+	}
+	return warnOfDisabledKeys(ctx, env.Store, o)
 }
 
 // volumeMetadata reads the labels and descriptions of the independent volumes among the disks. A VM's own have neither.
@@ -245,6 +250,7 @@ func describeVM(ctx context.Context, store persistence.Store, b *catalog.StoredB
 	b.VM = &hcp.VM{ID: vm.ID, Zone: vm.Zone, Image: vm.Image, Flavor: vm.Flavor, SSHKeys: vm.SSHKeys, Networks: vm.Networks, NICs: vm.NICs,
 		SecurityGroups: vm.SecurityGroups, NoPortSecurity: vm.NoPortSecurity, SecureBoot: vm.SecureBoot, TPM: vm.TPM, AutoRestart: vm.AutoRestart}
 	b.VM.Labels, b.VM.Description = vm.Labels, vm.Description
+	b.LacksTPM = vm.TPM
 	return vm.CheckVolumesKnown()
 }
 

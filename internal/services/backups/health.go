@@ -66,6 +66,9 @@ func diagnose(b Backup, r catalog.Repository, unreadSince time.Time) (found []hc
 	case r.MayLackChanges(p.Backup):
 		add("backup_unverified", "changes_missed", "it may lack changes that the hypervisor did not report; take a new backup")
 	}
+	if warning := p.TPMWarning(); warning != "" {
+		add(hcp.ConditionTPMNotIncluded, "vm_has_tpm", warning)
+	}
 	if !unreadSince.IsZero() {
 		found = append(found, hcp.Condition{
 			Type: hcp.ConditionUnobserved, Reason: netsync.ReasonProviderUnavailable, Since: unreadSince,

@@ -16,7 +16,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
-	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -156,17 +155,13 @@ func (s Service) importOne(ctx context.Context, in Import, v *inventory, id stri
 	} else if err != nil {
 		return item, err
 	}
-	if isDerived {
-		item.Message = "it has no manifest, so its name and its VM's settings are lost, and it may lack a disk if it failed"
-	}
 	stored := m.Backup
 	stored.ID, stored.Target, stored.Project, stored.VerifiedFrom = id, in.Target.ID, in.Repository, time.Time{}
-	lost, err := markLostKeys(ctx, keyvault.NewKeyring(s.Store, s.Vault.Providers.Sealer), in.Project.ID, stored.Disks)
+	recovered, lost, err := s.recoverKeys(ctx, in, v.repository.Ledger(), stored.Backup)
 	if err != nil {
 		return item, err
-	} else if len(lost) > 0 {
-		item.Message = "the project lacks the key, or its version, of the disks " + strings.Join(lost, ", ") + ", which cannot be restored"
 	}
+	item.Message = describeImport(stored, isDerived, recovered, lost)
 	body := map[string]any{"description": m.Description, "labels": withoutSchedule(m.Labels)}
 	if until := v.entries[id].LockedUntil; until.After(s.Clock.Now()) {
 		body["locked_until"] = timestamp(until)
@@ -188,6 +183,25 @@ func (s Service) importOne(ctx context.Context, in Import, v *inventory, id stri
 		ahead.backups, ahead.gib = ahead.backups+1, ahead.gib+gib
 	}
 	return item, err
+}
+
+// describeImport tells the operator what a backup lacks, and which of its disks needed their passphrases.
+func describeImport(b catalog.StoredBackup, isDerived bool, recovered, lost []string) string {
+	var notes []string
+	if isDerived {
+		notes = append(notes, "it has no manifest, so its name and its VM's settings are lost, and it may lack a disk if it failed")
+	}
+	if len(recovered) > 0 {
+		notes = append(notes, "the project gets back the passphrases of the disks "+strings.Join(recovered, ", ")+
+			", whose key or version was lost")
+	}
+	if len(lost) > 0 {
+		notes = append(notes, "the project lacks the key, or its version, of the disks "+strings.Join(lost, ", ")+", which cannot be restored")
+	}
+	if b.TPMWarning() != "" {
+		notes = append(notes, "it does not include the state of the VM's TPM")
+	}
+	return strings.Join(notes, "; ")
 }
 
 // withoutSchedule keeps an imported backup out of every retention.

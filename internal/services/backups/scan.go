@@ -79,7 +79,7 @@ func (s Service) scanRepository(ctx context.Context, target string, name hcp.Pro
 		return err
 	}
 	var lost []string
-	isMissing := false
+	isMissing, keys := false, s.keyring()
 	for _, b := range after {
 		if mayWrite && len(v.lacking(b.Status.Private.Backup)) == 0 {
 			isRecalled, recallErr := s.recall(ctx, v, state, b)
@@ -95,7 +95,7 @@ func (s Service) scanRepository(ctx context.Context, target string, name hcp.Pro
 		}
 		lacking := v.lacking(b.Status.Private.Backup)
 		if lost = append(lost, lacking...); len(lacking) == 0 && mayWrite {
-			err = errors.Join(err, s.reconcile(ctx, v, b))
+			err = errors.Join(err, s.reconcile(ctx, v, b), keepPassphrases(ctx, keys, v.repository.Ledger(), b))
 		}
 	}
 	found, countErr := s.countUnknown(ctx, v, before)

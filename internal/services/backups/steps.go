@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/children"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
+	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 )
 
@@ -194,6 +195,9 @@ func complete(ctx context.Context, o *Backup) error {
 		}
 	}
 	r, err := vaultOf(o.Job).Repository(ctx, s.Private.Target, s.Private.Project)
+	if err == nil {
+		err = keepPassphrases(ctx, kind.Instance[*keyvault.Keyring](o.Job.Services), r.Ledger(), *o)
+	}
 	if err == nil {
 		err = record(ctx, r, *o)
 	}

@@ -25,11 +25,11 @@ type Service struct {
 	Call hcp.Call
 }
 
-// submit makes a request about a backup in the name of actor. Requests with the same verb and occasion take effect once.
+// submit makes a request in the name of actor, by default about a backup. Requests with the same verb and occasion take effect once.
 func (s Service) submit(ctx context.Context, actor, occasion string, r resource.Request) (hcp.Answer, error) {
-	r.Kind, r.Call = KindBackup, s.Call
+	r.Kind, r.Call = cmp.Or(r.Kind, KindBackup), s.Call
 	r.Call.RequestID, r.Call.Within = hcp.RequestID(s.NewID(hcp.KindRequest)), s.Call.RequestID
-	r.Call.Actor, r.Call.Scope, r.Call.Action = actor, cmp.Or(s.Call.Scope, hcp.ScopeTenant), KindBackup+"."+r.Verb
+	r.Call.Actor, r.Call.Scope, r.Call.Action = actor, cmp.Or(s.Call.Scope, hcp.ScopeTenant), r.Kind+"."+r.Verb
 	key := r.Verb + " " + occasion // The key of a client has no spaces.
 	if !r.DryRun {
 		r.Key = &hcp.IdempotencyKey{Principal: actor, Project: r.Project, Method: http.MethodPost,

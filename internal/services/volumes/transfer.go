@@ -48,6 +48,9 @@ func placeRestored(ctx context.Context, o *Volume, env kind.Env) error {
 		return hcp.InvalidField("/size_gib", "shrink", "a volume cannot be smaller than the disk in the backup; omit size_gib")
 	}
 	b.Disks = b.Disks[i : i+1]
+	if warning := stored.TPMWarning(); warning != "" {
+		o.Warn("%s", warning)
+	}
 	if o.Spec.RestoreLabels { // It is no default of the API, because Terraform and manifests take omitted labels for none.
 		source := stored.Volumes[b.Disks[0].Volume]
 		env.Inherit(source.Labels, source.Description)

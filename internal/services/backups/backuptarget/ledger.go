@@ -17,7 +17,8 @@ import (
 // The file BACKUP_ID is a backup's manifest, encrypted with AES-GCM under the SHA-256 hash of "manifest " and the
 // repository's password. The empty file BACKUP_ID.lock-UNIX_TIME is a lock. The latest one counts, so no writer can
 // shorten a lock. The empty file BACKUP_ID.kept exists while the owner keeps a backup out of its schedule's retention.
-// The empty file "damaged" exists from when damage is found until the repository passes a check.
+// The file BACKUP_ID.passphrases opens a backup's encrypted disks, and is encrypted like a manifest. The manual shows how to
+// read it without HCP. The empty file "damaged" exists from when damage is found until the repository passes a check.
 type Ledger struct {
 	storage  storage
 	folder   string
@@ -31,6 +32,8 @@ func ledgerOf(s storage, repository, password string) Ledger {
 const (
 	lockInfix  = ".lock-"
 	keptSuffix = ".kept"
+
+	passphrasesSuffix = ".passphrases"
 )
 
 // DamageEntry is the key of the entry that a damaged repository has.
@@ -51,8 +54,9 @@ func (l Ledger) Entries(ctx context.Context) (map[string]Entry, error) {
 	for _, name := range names {
 		backup, until, isLock := strings.Cut(name, lockInfix)
 		backup, isKept := strings.CutSuffix(backup, keptSuffix)
+		backup, _, isPassphrases := strings.Cut(backup, passphrasesSuffix) // A write that broke off leaves a longer name.
 		e := entries[backup]
-		e.HasManifest = e.HasManifest || !isLock && !isKept
+		e.HasManifest = e.HasManifest || !isLock && !isKept && !isPassphrases
 		e.IsKept = e.IsKept || isKept
 		e.files = append(e.files, path.Join(l.folder, name))
 		if seconds, err := strconv.ParseInt(until, 10, 64); err == nil && time.Unix(seconds, 0).After(e.LockedUntil) {
@@ -79,12 +83,27 @@ func (l Ledger) SetKept(ctx context.Context, backup string, isKept bool) error {
 
 // Manifest returns nil if the backup has none that can be decrypted.
 func (l Ledger) Manifest(ctx context.Context, backup string) ([]byte, error) {
-	sealed, err := l.storage.get(ctx, path.Join(l.folder, backup))
+	return l.read(ctx, backup)
+}
+
+// Passphrases returns nil if the backup has none that can be decrypted.
+func (l Ledger) Passphrases(ctx context.Context, backup string) ([]byte, error) {
+	return l.read(ctx, backup+passphrasesSuffix)
+}
+
+// PutPassphrases replaces those of a backup at once.
+func (l Ledger) PutPassphrases(ctx context.Context, backup string, passphrases []byte) error {
+	name := backup + passphrasesSuffix
+	return classify(l.storage.publish(ctx, path.Join(l.folder, name), l.cipher().Seal(nil, nil, passphrases, []byte(name))))
+}
+
+func (l Ledger) read(ctx context.Context, name string) ([]byte, error) {
+	sealed, err := l.storage.get(ctx, path.Join(l.folder, name))
 	if err != nil {
 		return nil, classify(err)
 	}
-	manifest, _ := l.cipher().Open(nil, nil, sealed, []byte(backup))
-	return manifest, nil
+	content, _ := l.cipher().Open(nil, nil, sealed, []byte(name))
+	return content, nil
 }
 
 // PutManifest keeps a manifest that can be read, so that a write which breaks off destroys none.

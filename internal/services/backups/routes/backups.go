@@ -74,7 +74,9 @@ func restoreBackup(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if a = c.NoteOutcome(attempt, a); err != nil {
 		return rest.Answer{}, err
 	}
-	return c.Accepted(a), nil
+	out := c.Accepted(a)
+	out.Warnings = attempt.Warnings
+	return out, nil
 }
 
 func backupKey(s *rest.Server, c *rest.Call) (rest.Answer, error) {

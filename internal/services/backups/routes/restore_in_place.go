@@ -24,7 +24,9 @@ func restoreInPlace(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	if c.IsDryRun {
-		return rest.Answer{Status: a.Status, Raw: a.Body}, nil
+		return rest.Answer{Status: a.Status, Raw: a.Body, Warnings: attempt.Warnings}, nil
 	}
-	return c.Accepted(a), nil
+	out := c.Accepted(a)
+	out.Warnings = attempt.Warnings
+	return out, nil
 }

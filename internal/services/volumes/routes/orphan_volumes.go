@@ -84,8 +84,8 @@ func adoptVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	if orphan.IsKeyLost {
-		return rest.Answer{}, hcp.KeyMissing(orphan.Key).WithHint("if a running VM has the volume, copy its data in the guest " +
-			"before that VM stops; otherwise only a newer backup of HCP's database can open it")
+		return rest.Answer{}, hcp.KeyMissing(orphan.Key).WithHint("hcpctl backup-target import brings back its passphrase " +
+			"if it has a backup; otherwise copy its data in the guest if a running VM has it, or use a newer backup of HCP's database")
 	} else if orphan.Key != "" {
 		if err := volumes.CheckKeyExists(c.Ctx, s.Store, project.ID, orphan.Key); err != nil {
 			return rest.Answer{}, err
