@@ -73,7 +73,7 @@ func TestTheBackupKeyRestoresEncryptedVolumesInANewInstallation(t *testing.T) {
 
 func TestAnImportReopensAVolumeWhoseKeyVersionIsLost(t *testing.T) {
 	t.Parallel()
-	l, _, _ := loseKeyVersion(t)
+	l, web, volume := loseKeyVersion(t)
 	l.fails(l.post("/vms/web/reboot", nil), "key_missing")
 	var imported v1.BackupImport
 	ok(t, l.node.Ops.Post("/v1/ops/providers/sim-backup/import-backups", "", fields{"project": "demo"}).Into(&imported))
@@ -86,6 +86,8 @@ func TestAnImportReopensAVolumeWhoseKeyVersionIsLost(t *testing.T) {
 		}
 	}
 	l.does(l.post("/vms/web/reboot", nil))
+	done(t, l.node.Ops.Post("/v1/ops/clusters/"+l.plane.Sims[0].Cluster+"/adopt-volume", "",
+		fields{"volume": volume, "name": "adopted", "project": "demo", "zone": web.Zone}))
 	l.Made(t, "other")
 	l.create("restored", fields{"from_backup": "of-volume"})
 	l.does(l.attach("restored", "other"))

@@ -201,7 +201,7 @@ func describe(ctx context.Context, o *Backup, env kind.Env) error {
 	if warning := b.TPMWarning(); warning != "" {
 		o.Warn("%s", warning)
 	}
-	return warnOfDisabledKeys(ctx, env.Store, o)
+	return warnOfUnusableKeys(ctx, env.Store, o)
 }
 
 // volumeMetadata reads the labels and descriptions of the independent volumes among the disks. A VM's own have neither.

@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"encoding/json"
+	"net/http"
 	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -16,7 +17,10 @@ import (
 // so that the backup does not depend on HCP's store. This is a stored format.
 type passphrases map[string]keyvault.Passphrase
 
-const reasonKeyDisabled = "key_disabled"
+// isRefusal tells a key that cannot be used, such as a disabled one, from a fault that a retry may overcome.
+func isRefusal(err error) bool {
+	return err != nil && hcp.AsError(err).Code.Entry().Status < http.StatusInternalServerError
+}
 
 func (s Service) keyring() *keyvault.Keyring {
 	return keyvault.NewKeyring(s.Store, s.Vault.Providers.Sealer)
@@ -32,7 +36,7 @@ func readPassphrases(ctx context.Context, ledger backuptarget.Ledger, backup str
 	return all, err
 }
 
-// keepPassphrases stores those that the target lacks. It leaves out a disk whose key is disabled or lost, because the backup is
+// keepPassphrases stores those that the target lacks. It leaves out a disk whose key cannot be used, because the backup is
 // still worth having. Each scan calls it again.
 func keepPassphrases(ctx context.Context, keys *keyvault.Keyring, ledger backuptarget.Ledger, b Backup) error {
 	if b.Status.ReadOnly || len(b.Status.Private.Keys()) == 0 {
@@ -49,7 +53,7 @@ func keepPassphrases(ctx context.Context, keys *keyvault.Keyring, ledger backupt
 		}
 		// A disk whose passphrase is stored is exported too, so that a restored store learns again that its key has backups.
 		switch p, err := keys.Export(ctx, b.Project, disk.Key, disk.Wrapped); {
-		case hcp.IsKeyMissing(err), backuptarget.HasReason(err, reasonKeyDisabled), backuptarget.HasReason(err, "key_deleted"):
+		case isRefusal(err):
 		case err != nil:
 			return err
 		case all[disk.Name].Wrapped != p.Wrapped:
@@ -63,13 +67,13 @@ func keepPassphrases(ctx context.Context, keys *keyvault.Keyring, ledger backupt
 	return ledger.PutPassphrases(ctx, b.ID, content)
 }
 
-func warnOfDisabledKeys(ctx context.Context, store persistence.Store, o *Backup) error {
+func warnOfUnusableKeys(ctx context.Context, store persistence.Store, o *Backup) error {
 	for _, key := range o.Status.Private.Keys() {
 		switch err := keyvault.CheckWraps(ctx, store, o.Project, key); {
-		case backuptarget.HasReason(err, reasonKeyDisabled):
+		case isRefusal(err):
 			o.Warn("%s, so the project's backup key alone will not open this backup; "+
-				"HCP adds the passphrase to the backup within six hours after you enable the key", hcp.AsError(err).Message)
-		case err != nil && !hcp.IsKeyMissing(err):
+				"HCP adds the passphrase to the backup within six hours after the key can be used again", hcp.AsError(err).Message)
+		case err != nil:
 			return err
 		}
 	}

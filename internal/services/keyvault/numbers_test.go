@@ -13,17 +13,23 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// resumeAt records the end of a restore.
-func (w world) resumeAt(at time.Time) {
+// replaceRecord stores a record, whether or not it exists.
+func (w world) replaceRecord(kind persistence.RecordKind, id string, value any) {
 	w.t.Helper()
-	record, err := w.Store.GetRecord(w.t.Context(), persistence.RecordJudged, hcp.JudgedID)
+	record, err := w.Store.GetRecord(w.t.Context(), kind, id)
 	if !hcp.IsCode(err, hcp.CodeNotFound) {
 		w.must(err)
 	}
-	record.Kind, record.ID = persistence.RecordJudged, hcp.JudgedID
-	record.Body, err = json.Marshal(hcp.Judged{At: at})
+	record.Kind, record.ID = kind, id
+	record.Body, err = json.Marshal(value)
 	w.must(err)
 	w.must(w.Store.Commit(w.t.Context(), persistence.Commit{Records: []persistence.RecordChange{{Record: record}}}))
+}
+
+// resumeAt records the end of a restore.
+func (w world) resumeAt(at time.Time) {
+	w.t.Helper()
+	w.replaceRecord(persistence.RecordJudged, hcp.JudgedID, hcp.Judged{At: at})
 }
 
 func (w world) sign(key string) string {
@@ -134,4 +140,20 @@ func TestASecretNeverReusesTheNumberOfALostVersion(t *testing.T) {
 	put(1)
 	restoreAfter(older, 3*time.Minute)
 	put(1)
+}
+
+func TestAKeySkipsNoNumberWhileANodeCouldNotReadIt(t *testing.T) {
+	w := newWorld(t)
+	installation, record, err := persistence.ReadInstallation(t.Context(), w.Store)
+	w.must(err)
+	delete(installation.Formats, hcp.FormatKeyVersionGaps)
+	w.replaceRecord(persistence.RecordInstallation, record.ID, installation)
+
+	w.run("", "key create", body{"name": "k", "rotation_days": 90})
+	w.run("", "key rotate k", nil)
+	if versions, err := w.keys.Versions(t.Context(), w.key("k")); err != nil || len(versions) != 3 || versions[2].Version != 3 {
+		t.Errorf("the versions are %+v, %v; want the spare to stay before the new one", versions, err)
+	}
+	w.resumeAt(w.key("k").CreatedAt.Add(time.Minute))
+	w.run("upgrade_incomplete", "key rotate k", nil)
 }
