@@ -227,8 +227,7 @@ func TestEveryRevocationEndsSessionsAndLinks(t *testing.T) {
 func TestOperatorsSignInAndOutInObserveMode(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	f := hcp.Observe(hcp.FreezeID(w.ids.New(hcp.KindFreeze)), "a restore", w.clock.Now())
-	w.commit(persistence.Commit{Records: []persistence.RecordChange{w.record(persistence.RecordFreeze, string(f.ID), f.Key(), "", f)}})
+	w.commit(persistence.Commit{Records: w.coveredRestore()})
 	b := w.signedIn(w.ops)
 	wantReply(t, b.fetch("POST", "/v1/ops/orgs", `{"name":"new"}`, v1.SessionScopeHeader, "ops"), 409, "observe_mode")
 	wantReply(t, b.signOut(hcp.ScopeOps), 204, "")

@@ -110,7 +110,11 @@ func TestFreezesRefuseChangesOfKinds(t *testing.T) {
 			w := kindWorld(t)
 			w.example(jumpHosts(), "demo", "gate")
 			w.example(sshkeys.Kind(), "demo", "spare")
-			w.commit(persistence.Commit{Records: []persistence.RecordChange{w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "f", "", tc.freeze(w))}})
+			records := []persistence.RecordChange{w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "f", "", tc.freeze(w))}
+			if tc.freeze(w).Observe {
+				records = w.coveredRestore()
+			}
+			w.commit(persistence.Commit{Records: records})
 			w = w.at(w.secondGateway()) // Its cache is empty.
 			w.expectReason(tc.reason, "POST", "/ssh-keys", w.exampleBody(sshkeys.Kind(), "new"))
 			w.expectReason(tc.reason, "PATCH", "/ssh-keys/spare", `{"description":"d"}`)
@@ -130,10 +134,9 @@ func TestAFreezeRefusesTheDeleteOfAKeyInObserveMode(t *testing.T) {
 	t.Parallel()
 	w := kindWorld(t)
 	w.example(sshkeys.Kind(), "demo", "spare")
-	w.commit(persistence.Commit{Records: []persistence.RecordChange{
-		w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "observe", "", hcp.Observe("", "restored", w.clock.Now())),
+	w.commit(persistence.Commit{Records: append(w.coveredRestore(),
 		w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "all", "", hcp.Freeze{Scope: hcp.FreezeAll}),
-	}})
+	)})
 	w.at(w.secondGateway()).expectReason("frozen", "DELETE", "/ssh-keys/spare", nil)
 }
 

@@ -8,18 +8,48 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
 const applyWithheldPath = "/v1/ops/system/withheld/apply"
 
-// restored returns a node that has started on the store in observe mode.
+// coveredRestore returns the records of a restore that the revocation journal has covered, so that nothing is withheld.
+func (w *world) coveredRestore() []persistence.RecordChange {
+	f := hcp.Observe(hcp.FreezeID(w.ids.New(hcp.KindFreeze)), "restored", w.clock.Now())
+	coverage := selfservice.Coverage{Freeze: f.ID, IsCovered: true}
+	return []persistence.RecordChange{w.record(persistence.RecordFreeze, string(f.ID), f.Key(), "", f), coverage.Change()}
+}
+
+// restored returns a node that has started on the store in observe mode, without a journal.
 func (w *world) restored() *world {
-	observe := hcp.Observe("", "restored", w.clock.Now())
-	w.commit(persistence.Commit{Records: []persistence.RecordChange{
-		w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "observe", "", observe),
-	}})
+	w.commit(persistence.Commit{Records: w.coveredRestore()[:1]})
 	return w.at(w.secondGateway())
+}
+
+// withAdmin makes the admin the only operator, and removes the roles of everybody else but the owner alice.
+func (w *world) withAdmin() (_ *world, alice string) {
+	bindings, err := w.store.ListRecords(w.t.Context(), persistence.RecordBinding, "")
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	alice = w.memberID("alice")
+	for _, r := range bindings {
+		if r.ID != alice {
+			w.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: r, Delete: true}}})
+		}
+	}
+	for _, role := range []string{auth.CloudOperator, auth.InfraAdmin, auth.SecurityAuditor} {
+		w.bind(region.Admin, role, "", "")
+	}
+	w.ops = w.issue(region.Admin, hcp.ScopeOps)
+	return w, alice
+}
+
+func (w *world) apply(ids ...string) {
+	w.t.Helper()
+	w.expectStatus(200, "POST", applyWithheldPath, w.ops, v1.ApplyWithheld{Resources: ids, Reason: "reviewed"})
 }
 
 func (w *world) resume() reply {
@@ -44,11 +74,11 @@ func (w *world) expectWithheld(want ...string) {
 	}
 }
 
-func TestARestoreWithholdsWhatTenantsHaveGranted(t *testing.T) {
+func TestARestoreWithoutAJournalWithholdsRolesAndKeys(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).allowSelfService()
+	w, alice := newWorld(t).allowSelfService().withAdmin()
 	account, key, token := w.projectAccount("deploy")
-	w.grant(v1.CreateBinding{Subject: account.Subject, Role: auth.ProjectViewer, Project: "demo"})
+	role := w.grant(v1.CreateBinding{Subject: account.Subject, Role: auth.ProjectViewer, Project: "demo"})
 	member, bob := w.addMember("bob", auth.ProjectOwner, ""), w.issue("bob", hcp.ScopeTenant)
 	expectNoAccess := func() {
 		t.Helper()
@@ -69,10 +99,13 @@ func TestARestoreWithholdsWhatTenantsHaveGranted(t *testing.T) {
 		}
 	}
 	w = w.restored()
-	expectNoAccess()
+	w.expectWithheld(member.ID, key.ID, alice, role.ID)
+	w.expectStatus(404, "GET", demoPath+"/vms", w.token, nil)
+	w.expectRefusal("key_withheld", "", "GET", demoPath+"/vms", token, nil)
 	if warnings := w.resume().header.Values(v1.WarningHeader); len(warnings) != 2 {
 		t.Errorf("the resume has the warnings %q", warnings)
 	}
+	w.apply(alice, role.ID)
 	expectNoAccess()
 	w.expectRefusal("self_service_disabled", "", "POST", accountsPath+"/deploy/keys", w.token, nil)
 
@@ -92,43 +125,47 @@ func TestARestoreWithholdsWhatTenantsHaveGranted(t *testing.T) {
 
 	w = w.restored()
 	w.resume()
-	w.expectWithheld(member.ID, key.ID, newer.ID)
+	w.expectWithheld(member.ID, key.ID, newer.ID, alice, role.ID)
 	w.expectStatus(204, "DELETE", "/v1/ops/role-bindings/"+member.ID, w.ops, nil)
-	w.expectWithheld(key.ID, newer.ID)
+	w.expectWithheld(key.ID, newer.ID, alice, role.ID)
 }
 
 func TestAResumeWarnsWhenItDisablesSelfService(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).allowSelfService().restored()
-	if warnings := w.resume().header.Values(v1.WarningHeader); len(warnings) != 1 || !strings.Contains(warnings[0], "self-service enable") {
+	w, alice := newWorld(t).allowSelfService().withAdmin()
+	w = w.restored()
+	if warnings := w.resume().header.Values(v1.WarningHeader); len(warnings) != 2 || !strings.Contains(warnings[1], "self-service enable") {
 		t.Errorf("the resume has the warnings %q", warnings)
 	}
 	w = w.restored()
-	if warning := w.resume().header.Get(v1.WarningHeader); warning != "" {
+	if warning := strings.Join(w.resume().header.Values(v1.WarningHeader), "\n"); strings.Contains(warning, "self-service") {
 		t.Errorf("with self-service disabled, the resume has the warning %q", warning)
 	}
-	w.expectWithheld()
+	w.apply(alice)
 	w.expectRefusal("self_service_disabled", "", "POST", membersPath, w.token, v1.AddMember{Subject: "eve", Role: auth.ProjectViewer})
 }
 
 func TestApplyingAWithheldRoleNeedsTheRightToGrantIt(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).allowSelfService()
+	w, alice := newWorld(t).allowSelfService().withAdmin()
 	member := w.addMember("bob", auth.ProjectViewer, "")
-	w.grant(v1.CreateBinding{Subject: "ivan", Role: auth.InfraAdmin})
 	w = w.restored()
 	w.resume()
+	w.grant(v1.CreateBinding{Subject: "ivan", Role: auth.InfraAdmin})
 	ivan, all := w.issue("ivan", hcp.ScopeOps), v1.ApplyWithheld{All: true, Reason: "OVN was reinstalled"}
 	w.expectStatus(200, "POST", applyWithheldPath, ivan, all)
 	w.grant(v1.CreateBinding{Subject: "ivan", Role: auth.SecurityAuditor})
 	w.expectRefusal("missing_role", "", "POST", applyWithheldPath, ivan, all)
-	w.expectWithheld(member.ID)
+	w.expectWithheld(member.ID, alice)
 }
 
 func TestAWithheldOwnerDoesNotReplaceTheLastOne(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).allowSelfService()
+	w, alice := newWorld(t).allowSelfService().withAdmin()
 	w.addMember("bob", auth.ProjectOwner, "")
 	w = w.restored()
+	w.resume()
+	w.apply(alice)
+	w.expectStatus(200, "PUT", "/v1/ops/self-service", w.ops, v1.SelfService{Enabled: true})
 	w.expectRefusal("last_owner", "", "DELETE", membersPath+"/"+w.memberID("alice"), w.token, nil)
 }

@@ -290,9 +290,7 @@ func TestInObserveModeTenantsOnlyRevoke(t *testing.T) {
 	w.projectAccount("deploy")
 	member := membersPath + "/" + w.addMember("bob", auth.ProjectViewer, "").ID
 	observe := hcp.Observe("", "restored", w.clock.Now())
-	w.commit(persistence.Commit{Records: []persistence.RecordChange{
-		w.record(persistence.RecordFreeze, w.ids.New(hcp.KindFreeze), "observe", "", observe),
-	}})
+	w.commit(persistence.Commit{Records: w.coveredRestore()})
 	w = w.at(w.secondGateway())
 	reason := hcp.AsError(observe.Refusal()).Reason
 	w.expectRefusal(reason, "", "POST", membersPath, w.token, v1.AddMember{Subject: "eve", Role: auth.ProjectViewer})

@@ -72,10 +72,10 @@ func (a *Access) Of(ctx context.Context, id Identity) (Grants, error) {
 	if err := stands(subject, id, now); err != nil {
 		return nil, err
 	}
-	if subject.Project != "" {
-		withheld, err := a.readWithheld(ctx)
+	if id.Key != "" {
+		withheld, err := a.Withheld(ctx)
 		if err == nil {
-			err = withheld.CheckKey(subject, id.Key)
+			err = withheld.CheckKey(id.Key)
 		}
 		if err != nil {
 			return nil, err
@@ -112,12 +112,14 @@ func (a *Access) inForce(ctx context.Context, name string, glass *hcp.BreakGlass
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(bindings, func(b selfservice.Binding) bool { return b.ByTenant }) {
-		withheld, err := a.readWithheld(ctx)
+	if len(bindings) > 0 {
+		withheld, err := a.Withheld(ctx)
 		if err != nil {
 			return nil, err
 		}
-		bindings = slices.DeleteFunc(slices.Clone(bindings), withheld.HasBinding)
+		if slices.ContainsFunc(bindings, withheld.HasBinding) {
+			bindings = slices.DeleteFunc(slices.Clone(bindings), withheld.HasBinding)
+		}
 	}
 	return a.grantsOf(ctx, name, bindings, glass)
 }
@@ -128,7 +130,8 @@ func (a *Access) readBindings(ctx context.Context, name string) ([]selfservice.B
 	})
 }
 
-func (a *Access) readWithheld(ctx context.Context) (selfservice.Withheld, error) {
+// Withheld returns what is withheld after a restore, at most AccessTTL old.
+func (a *Access) Withheld(ctx context.Context) (selfservice.Withheld, error) {
 	return a.withheld.get("", a.now(), func() (selfservice.Withheld, error) { return selfservice.ReadWithheld(ctx, a.store) })
 }
 

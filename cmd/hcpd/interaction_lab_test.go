@@ -85,7 +85,7 @@ func newLab(t *testing.T, kinds func(*webServer) kind.Registry) *lab {
 func (l *lab) start(flags ...string) {
 	l.plane = &plane{kinds: l.kinds}
 	for _, s := range serviceServers() {
-		l.plane.servers = append(l.plane.servers, service.Service{Open: func(d service.Deps) (service.Instance, error) {
+		open := func(d service.Deps) (service.Instance, error) {
 			instance, err := s.Open(d)
 			for name, driver := range instance.Drivers {
 				if first, has := l.drivers[name]; has {
@@ -95,7 +95,8 @@ func (l *lab) start(flags ...string) {
 				}
 			}
 			return instance, err
-		}})
+		}
+		l.plane.servers = append(l.plane.servers, service.Service{Revocations: s.Revocations, Open: open})
 	}
 	flags = append(flags, "--dev", "--log.level", "debug", "--events.disabled", "--notify.allowed-networks", "127.0.0.1")
 	l.readyFile, l.stop = startWith(l.t, func(ctx context.Context, args []string, stderr io.Writer) error {

@@ -93,6 +93,7 @@ func changedLater(p *project, v variant, isReversed bool) story {
 		value := r.created.resource[f.Name]
 		switch {
 		case f.ReadOnly || f.Immutable || f.Protects:
+		case isJournaled(v.Kind) && f.Name == "disabled": // TestARestoreRevivesNothingThatWasRevoked has that.
 		case f.Type == v1.FieldBoolean:
 			forth, back = append(forth, kind.Body{f.Name: value != true}), append(back, kind.Body{f.Name: value == true})
 		case f.Enum != nil:
@@ -125,11 +126,20 @@ func changedLater(p *project, v variant, isReversed bool) story {
 	}
 }
 
+// isJournaled reports whether the revocation journal repeats the deletes of a kind.
+func isJournaled(k kind.Kind) bool {
+	return slices.Contains([]string{"key", "secret", "ssh-key", "subscription", "operator-subscription"}, k.Name)
+}
+
 func deletedLater(p *project, v variant) story {
 	r := p.create(v)
 	return story{
 		afterBackup: func() { p.delete(r) },
 		afterRestore: func() {
+			if isJournaled(v.Kind) {
+				p.expect(p.send("GET", r.path, nil).refusal != "", "the restore has undone its delete")
+				return
+			}
 			p.ok("GET", r.path, nil)
 			query := ""
 			if v.ForcesParts { // Its members are gone, and can confirm nothing.

@@ -196,6 +196,9 @@ func TestExampleKindGainsEverySurface(t *testing.T) {
 	if err := os.Link(key[0], filepath.Join(restored, filepath.Base(key[0]))); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Rename(filepath.Join(data, "revocations"), filepath.Join(restored, "revocations")); err != nil {
+		t.Fatal(err)
+	}
 	startWithKinds(t, n.kinds, restored).ok("graph "+lrn, "blog-index", `connected_to.*deploy`)
 }
 

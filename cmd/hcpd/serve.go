@@ -167,6 +167,11 @@ func (p *plane) serve(ctx context.Context, cfg config.Config, stdout, stderr io.
 		return err
 	}
 	undo = append(undo, func() { _ = p.store.Close() })
+	stopRevocations, err := p.startRevocations(ctx)
+	if err != nil {
+		return err
+	}
+	undo = append(undo, stopRevocations)
 	if err := p.defaultSelfService(ctx); err != nil {
 		return err
 	}

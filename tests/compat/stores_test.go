@@ -92,8 +92,23 @@ func (s *site) open(r recording) {
 	s.startServer()
 	s.opsToken, s.tenantToken = r.OpsToken, r.TenantToken
 	s.call("POST /v1/ops/system/resume", `{"reason": "the store is a copy"}`)
+	s.confirmAccess()
 	s.call("PATCH "+cluster, fmt.Sprintf(`{"endpoint": %q}`, s.simURL))
 	s.await(cluster, "reachability.reachable", "true")
+}
+
+// confirmAccess applies the roles and keys that are withheld because the copy has no revocation journal.
+func (s *site) confirmAccess() {
+	var ids []string
+	for _, item := range items(s.call("GET /v1/ops/system/withheld", "")) {
+		if slices.Contains([]string{"role-binding", "access-key", "event-consumer"}, text(item, "kind")) {
+			ids = append(ids, fmt.Sprintf("%q", text(item, "id")))
+		}
+	}
+	if len(ids) > 0 {
+		s.call("POST /v1/ops/system/withheld/apply", `{"reason": "nothing was revoked", "resources": [`+strings.Join(ids, ",")+`]}`)
+	}
+	s.call("POST /v1/ops/restored-keys/acknowledge", "")
 }
 
 func (s *site) checkResponses(r recording) {

@@ -45,10 +45,11 @@ func TestADowngradeIsPossibleUntilAResourceIsStored(t *testing.T) {
 	_, err = p.Backup("restore", file)
 	ok(t, err)
 	ok(t, n.Start())
-	n.P.VM(t, string(vm.ID))
 	if r := n.Ops.Post("/v1/ops/system/resume", "resume", map[string]any{"reason": "test"}); r.Status != http.StatusOK {
 		t.Fatalf("leaving observe mode: %s", r)
 	}
+	done(t, n.Ops.Post("/v1/ops/system/withheld/apply", "", fields{"all": true, "reason": "the first release kept no journal"}))
+	n.P.VM(t, string(vm.ID))
 
 	if r := createKey(); r.Status != http.StatusCreated {
 		t.Fatalf("an SSH key after the upgrade: %s", r)

@@ -26,6 +26,7 @@ func (l *scheduleLab) resumeAfter(d time.Duration) {
 	l.advance(d)
 	ok(l.t, l.node.Start())
 	done(l.t, l.node.Ops.Post("/v1/ops/system/resume", "", fields{"reason": "compared"}))
+	done(l.t, l.node.Ops.Post("/v1/ops/system/withheld/apply", "", fields{"all": true, "reason": "nothing was revoked"}))
 }
 
 // A restored store deleted VMs that had left the recycle bin, or whose expiry had been lifted, since it was saved.

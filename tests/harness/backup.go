@@ -44,7 +44,7 @@ func (p *ControlPlane) newDatabase() {
 }
 
 // MoveStore gives the nodes, none of which may run, another place for their store, where
-// nothing is yet. The key goes with them.
+// nothing is yet. The key and the revocation journal go with them.
 func (p *ControlPlane) MoveStore() {
 	p.T.Helper()
 	if !p.opt.Embedded {
@@ -59,6 +59,7 @@ func (p *ControlPlane) MoveStore() {
 	if err != nil {
 		p.T.Fatal(err)
 	}
+	journal := filepath.Join(n.dir, "revocations")
 	n.dir += "-new"
 	n.args = append(n.args, "--data", n.dir)
 	if err := os.Mkdir(n.dir, 0o700); err != nil {
@@ -66,6 +67,20 @@ func (p *ControlPlane) MoveStore() {
 	}
 	if err := os.WriteFile(filepath.Join(n.dir, "hcp.key"), key, 0o600); err != nil {
 		p.T.Fatal(err)
+	}
+	err = os.CopyFS(filepath.Join(n.dir, "revocations"), os.DirFS(journal))
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // An earlier release has none.
+		p.T.Fatal(err)
+	}
+}
+
+// LoseJournal deletes the revocation journal of the nodes, none of which may run.
+func (p *ControlPlane) LoseJournal() {
+	p.T.Helper()
+	for _, n := range p.Nodes {
+		if err := os.RemoveAll(filepath.Join(n.dir, "revocations")); err != nil {
+			p.T.Fatal(err)
+		}
 	}
 }
 

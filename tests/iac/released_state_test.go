@@ -11,6 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
+	"github.com/lotuscloud/hcp/persistence"
+	"github.com/lotuscloud/hcp/persistence/sqlite"
 	"github.com/lotuscloud/hcp/tests/harness"
 )
 
@@ -87,6 +91,20 @@ func createSharedVolume(t *testing.T, ready harness.Ready) {
 	}
 }
 
+// vouchForCopy records that nothing was revoked after a recording. Its copy starts in observe mode without a revocation journal,
+// which would withhold the tenant's role.
+func vouchForCopy(t *testing.T, database string, now time.Time) {
+	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: database, Now: func() time.Time { return now }})
+	requireNoError(t, err)
+	defer func() { requireNoError(t, store.Close()) }()
+	freeze, err := store.GetRecord(t.Context(), persistence.RecordFreeze, hcp.Freeze{Observe: true}.Key())
+	requireNoError(t, err)
+	coverage := selfservice.Coverage{Freeze: hcp.FreezeID(freeze.ID), IsCovered: true}
+	coverage.Generation, err = store.Generation(t.Context())
+	requireNoError(t, err)
+	requireNoError(t, store.Commit(t.Context(), persistence.Commit{Records: []persistence.RecordChange{coverage.Change()}}))
+}
+
 func checkState(t *testing.T, baseline string) {
 	archive, err := zip.OpenReader(filepath.Join(baseline, stateArchive))
 	requireNoError(t, err)
@@ -94,8 +112,10 @@ func checkState(t *testing.T, baseline string) {
 	requireNoError(t, os.CopyFS(dir, archive))
 	requireNoError(t, archive.Close())
 	requireNoError(t, os.Chmod(filepath.Join(dir, "data/hcp.key"), 0o600))
+	now := stateRecordedAt.Add(10 * time.Minute)
+	vouchForCopy(t, filepath.Join(dir, "data/hcp.db"), now)
 
-	ws, _, _ := openRecording(t, dir, stateRecordedAt.Add(10*time.Minute))
+	ws, _, _ := openRecording(t, dir, now)
 	ws.writeFile("terraform.tfstate", readText(t, dir, "terraform.tfstate"))
 	recorded := ws.state()
 	types := regexp.MustCompile(`(?m)^terraform-resource (\w+):`).FindAllStringSubmatch(readText(t, baseline, "names.txt"), -1)

@@ -191,6 +191,12 @@ func (s *site) operator() string {
 // backUp returns what takes the site back to its present state.
 func (s *site) backUp() (restore func()) {
 	s.t.Helper()
+	return s.backUpAnd(func() {})
+}
+
+// backUpAnd is backUp with something that happens just before the restore.
+func (s *site) backUpAnd(beforeRestore func()) (restore func()) {
+	s.t.Helper()
 	file := filepath.Join(s.t.TempDir(), "backup")
 	_, err := s.Backup("create", file)
 	ok(s.t, err)
@@ -198,6 +204,7 @@ func (s *site) backUp() (restore func()) {
 		s.t.Helper()
 		ok(s.t, s.Nodes[0].Terminate(time.Minute))
 		s.MoveStore()
+		beforeRestore()
 		_, err := s.Backup("restore", file)
 		ok(s.t, err)
 		ok(s.t, s.Nodes[0].Start())

@@ -89,7 +89,7 @@ func TestAJoinHandsOutNothingThatIsWithheld(t *testing.T) {
 	us := startSite(t, "us", eu.cuts, harness.PlaneOptions{})
 	us.admin.does("system self-service enable")
 	us.tenant.until("member add other@local project-owner -p demo", "project-owner")
-	us.backUp()()
+	us.backUpAnd(us.LoseJournal)()
 	us.admin.does("system resume --reason checked --yes")
 	us.admin.fails(joinLine(t, eu, us, "us")+renames, "hcpctl system withheld")
 }

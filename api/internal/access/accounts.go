@@ -250,7 +250,7 @@ func issueToken(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err := s.Limiter.TakePrincipal(c); err != nil {
 		return rest.Answer{}, err
 	}
-	if err := checkKeyInForce(s, c, sub, key.ID); err != nil {
+	if err := checkKeyInForce(s, c, key.ID); err != nil {
 		return rest.Answer{}, err
 	}
 	ttl := auth.KeyTokenTTL

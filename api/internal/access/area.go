@@ -16,5 +16,5 @@ func Area(s *rest.Server) rest.Area {
 		memberRoutes(),
 		projectAccountRoutes(),
 		selfServiceRoutes(),
-	), Amend: limitedRoutes(), Checks: []rest.Check{{Find: withheldTrouble}}}
+	), Amend: limitedRoutes(), Checks: []rest.Check{{Find: withheldTrouble}, {Find: journalTrouble}}}
 }

@@ -9,10 +9,11 @@ import (
 )
 
 // AtResume returns the changes that belong in the commit that ends observe mode, and the operator's warnings about them.
-// They go on withholding what exists now, and disable self-service access, which may have been disabled after the backup.
+// Unless the journal covers the restore, they go on withholding what exists now, and disable self-service access,
+// which may have been disabled after the backup.
 func AtResume(ctx context.Context, store persistence.Catalogue, now time.Time) ([]persistence.RecordChange, []string, error) {
 	withheld, err := ReadWithheld(ctx, store)
-	if err != nil {
+	if err != nil || !withheld.IsUncovered() {
 		return nil, nil, err
 	}
 	grants, err := withheld.List(ctx, store, now)
@@ -27,18 +28,18 @@ func AtResume(ctx context.Context, store persistence.Catalogue, now time.Time) (
 	if err != nil {
 		return nil, nil, err
 	}
-	var changes []persistence.RecordChange
+	withheld.Since, withheld.ConfirmedFor = now, ""
+	withheld.Uncovered++
+	changes := []persistence.RecordChange{withheld.Keep(grants)}
 	var warnings []string
 	if len(grants) > 0 {
-		withheld.Since = now
-		changes = append(changes, withheld.Keep(grants))
-		warnings = append(warnings, "the roles and access keys that projects have granted are withheld; review them with hcpctl system withheld")
+		warnings = append(warnings, "the backup's roles, access keys and event consumers are withheld; review them with hcpctl system withheld")
 	}
 	if setting.Enabled && cloud.CheckWritable() == nil { // Otherwise another region has the current setting.
 		setting.Enabled = false
 		changes = append(changes, setting.Change())
-		warnings = append(warnings, "self-service access is now disabled; the restore has brought back any role that an operator granted "+
-			"and an owner removed after the backup, so review hcpctl role-binding list, then run hcpctl system self-service enable")
+		warnings = append(warnings, "self-service access is now disabled; unless it had been disabled after the backup, "+
+			"run hcpctl system self-service enable")
 	}
 	return changes, warnings, nil
 }

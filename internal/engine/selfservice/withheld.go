@@ -1,5 +1,5 @@
-// Package selfservice withholds the access that projects have granted themselves once the store has been restored.
-// Tenants may have revoked it after the backup, and no operator would know. Start at ReadWithheld.
+// Package selfservice withholds access after a restore that the revocation journal does not cover. Anybody may have
+// revoked it after the backup, and no operator would know. Start at ReadWithheld.
 package selfservice
 
 import (
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -23,17 +24,25 @@ type Binding struct {
 	ByTenant bool `json:"by_tenant,omitempty"`
 }
 
-// Withheld says which of the tenants' bindings and keys grant nothing.
+// Withheld says which role bindings, access keys and event consumers grant nothing.
 type Withheld struct {
 	// IDs are those that existed when observe mode ended, and that no operator has applied since.
 	IDs   map[string]bool `json:"ids"`
 	Since time.Time       `json:"since"`
+	// Uncovered counts the restores that have ended without a journal, for services that withhold their own data.
+	Uncovered int `json:"uncovered,omitempty"`
+	// ConfirmedFor is the restore during which this region has caught up with the home region.
+	ConfirmedFor string `json:"confirmed_for,omitempty"`
+	// Reason says why the journal did not cover the restore. It may be empty.
+	Reason string `json:"reason,omitempty"`
 
-	isAll   bool
+	// restore identifies the present observe mode, unless the journal covers it.
+	restore string
 	version int64
 }
 
-// ReadWithheld returns what is withheld now. In observe mode, that is everything.
+// ReadWithheld returns what is withheld now. In an observe mode that the journal does not cover, that is everything but
+// the access of the admin.
 func ReadWithheld(ctx context.Context, store persistence.Catalogue) (w Withheld, _ error) {
 	// The freeze is read first, because the commit that deletes it writes the record.
 	freezes, err := persistence.ReadRecords[hcp.Freeze](ctx, store, persistence.RecordFreeze, "")
@@ -48,30 +57,44 @@ func ReadWithheld(ctx context.Context, store persistence.Catalogue) (w Withheld,
 	if err != nil && !hcp.IsCode(err, hcp.CodeNotFound) {
 		return w, err
 	}
-	if f := hcp.Freezes(freezes).Observing(); f != nil {
-		w.isAll, w.Since = true, f.Since
+	f := hcp.Freezes(freezes).Observing()
+	if f == nil {
+		return w, nil
 	}
-	return w, nil
+	coverage, err := ReadCoverage(ctx, store)
+	if coverage.Freeze != f.ID {
+		coverage = Coverage{}
+	}
+	if !coverage.IsCovered {
+		w.restore, w.Since, w.Reason = string(f.ID)+"/"+coverage.Generation, f.Since, coverage.Reason
+	}
+	return w, err
 }
+
+// IsUncovered reports whether HCP is in observe mode after a restore that the journal does not cover.
+func (w Withheld) IsUncovered() bool { return w.restore != "" }
+
+func (w Withheld) hasAllShared() bool { return w.IsUncovered() && w.ConfirmedFor != w.restore }
 
 // HasBinding reports whether the binding is withheld.
 func (w Withheld) HasBinding(b Binding) bool {
-	return b.ByTenant && (w.isAll || w.IDs[b.ID])
+	return b.Subject != region.Admin && (w.hasAllShared() || w.IDs[b.ID])
 }
 
-// HasKey reports whether the account's key with that ID is withheld.
-func (w Withheld) HasKey(account hcp.Subject, id string) bool {
-	return account.Project != "" && id != "" && (w.isAll || w.IDs[id])
-}
+// HasKey reports whether the access key with that ID is withheld.
+func (w Withheld) HasKey(id string) bool { return id != "" && (w.hasAllShared() || w.IDs[id]) }
+
+// HasConsumer reports whether the event consumer with that ID is withheld.
+func (w Withheld) HasConsumer(id string) bool { return w.IsUncovered() || w.IDs[id] }
 
 // CheckKey refuses a key that is withheld.
-func (w Withheld) CheckKey(account hcp.Subject, id string) error {
-	if !w.HasKey(account, id) {
+func (w Withheld) CheckKey(id string) error {
+	if !w.HasKey(id) {
 		return nil
 	}
 	return hcp.Errorf(hcp.CodeUnauthorized, "key_withheld",
 		"the access key is withheld, because it may have been revoked after the backup that HCP's database was restored from").
-		WithHint("ask an operator to run hcpctl system apply-withheld " + id + ", or an owner of the project to create a new key")
+		WithHint("ask an operator to end observe mode and run hcpctl system apply-withheld " + id + ", or use a new key")
 }
 
 // Keep returns the change after which only these grants are withheld.
@@ -86,11 +109,12 @@ func (w Withheld) Keep(grants []Grant) persistence.RecordChange {
 
 // The kinds of grants, as in the subjects of their events.
 const (
-	KindBinding = "role-binding"
-	KindKey     = "access-key"
+	KindBinding  = "role-binding"
+	KindKey      = "access-key"
+	KindConsumer = "event-consumer"
 )
 
-// Grant is a role binding or an access key that is withheld.
+// Grant is a role binding, an access key or an event consumer that is withheld.
 type Grant struct {
 	ID      string
 	Kind    string
@@ -102,7 +126,7 @@ type Grant struct {
 
 // List returns the withheld grants that still exist and have not expired.
 func (w Withheld) List(ctx context.Context, store persistence.Catalogue, now time.Time) (grants []Grant, _ error) {
-	if !w.isAll && len(w.IDs) == 0 {
+	if !w.IsUncovered() && len(w.IDs) == 0 {
 		return nil, nil
 	}
 	bindings, err := persistence.ReadRecords[Binding](ctx, store, persistence.RecordBinding, "")
@@ -120,10 +144,34 @@ func (w Withheld) List(ctx context.Context, store persistence.Catalogue, now tim
 		grants = append(grants, Grant{ID: b.ID, Kind: KindBinding, Subject: b.Subject, Project: b.Project, Permission: permission})
 	}
 	accounts, err := persistence.ReadRecords[hcp.Subject](ctx, store, persistence.RecordSubject, "")
+	if err != nil {
+		return nil, err
+	}
 	for _, a := range accounts {
-		keys := slices.DeleteFunc(a.Keys, func(k hcp.AccessKey) bool { return !w.HasKey(a, k.ID) || k.IsOver(now) })
+		keys := slices.DeleteFunc(a.Keys, func(k hcp.AccessKey) bool { return !w.HasKey(k.ID) || k.IsOver(now) })
 		for _, k := range keys {
 			grants = append(grants, Grant{ID: k.ID, Kind: KindKey, Subject: a.Name, Project: a.Project, Permission: "access key"})
+		}
+	}
+	consumers, err := w.listConsumers(ctx, store)
+	return append(grants, consumers...), err
+}
+
+func (w Withheld) listConsumers(ctx context.Context, store persistence.Catalogue) (grants []Grant, _ error) {
+	// This is the part of an eventconsumer.Set that matters here. That package links the event bus.
+	type set struct {
+		Project   hcp.ProjectID `json:"project"`
+		Consumers []struct {
+			ID   string `json:"id"`
+			Name string `json:"name"`
+		} `json:"consumers"`
+	}
+	sets, err := persistence.ReadRecords[set](ctx, store, persistence.RecordEventConsumers, "")
+	for _, s := range sets {
+		for _, c := range s.Consumers {
+			if w.HasConsumer(c.ID) {
+				grants = append(grants, Grant{ID: c.ID, Kind: KindConsumer, Subject: c.Name, Project: s.Project, Permission: "event bus access"})
+			}
 		}
 	}
 	return grants, err

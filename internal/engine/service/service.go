@@ -12,6 +12,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/platform/config"
@@ -31,6 +32,8 @@ type Service struct {
 	Open func(Deps) (Instance, error)
 	// Facades are the optional listeners for the protocols of other products.
 	Facades []Facade
+	// Revocations declare the service's records and kinds whose revocations must outlast a restore of the store.
+	Revocations []revocation.Source
 }
 
 // Deps is what a node gives its services.

@@ -14,6 +14,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/transport"
@@ -143,13 +144,19 @@ func (c Consumer) Connection(url, password string) *v1.EventConnection {
 		InboxPrefix: transport.InboxPrefix(c.ID), Permissions: v1.EventPermissions{Publish: publish, Subscribe: subscribe}}
 }
 
-// PasswordHashes returns the password hash of every consumer by its ID.
+// PasswordHashes returns the password hash of every consumer by its ID, except those that are withheld after a restore.
 func PasswordHashes(ctx context.Context, store persistence.Store) (map[string][]byte, error) {
+	withheld, err := selfservice.ReadWithheld(ctx, store)
+	if err != nil {
+		return nil, err
+	}
 	sets, err := list(ctx, store, "")
 	hashes := map[string][]byte{}
 	for _, s := range sets {
 		for _, c := range s.Consumers {
-			hashes[c.ID] = c.PasswordHash
+			if !withheld.HasConsumer(c.ID) {
+				hashes[c.ID] = c.PasswordHash
+			}
 		}
 	}
 	return hashes, err

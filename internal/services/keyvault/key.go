@@ -114,7 +114,10 @@ func FindEncryptionKey(ctx context.Context, store persistence.Store, project hcp
 	if err != nil {
 		return k, err
 	}
-	return k, checkUsable(k, encryption)
+	if err := checkUsable(k, encryption); err != nil {
+		return k, err
+	}
+	return k, checkConfirmed(ctx, store, k.Meta)
 }
 
 type purpose string

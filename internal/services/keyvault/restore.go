@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -25,6 +26,8 @@ const purgeGrace = 7 * day
 type review struct {
 	ResumedAt time.Time `json:"resumed_at"`
 	At        time.Time `json:"at"`
+	// Uncovered is selfservice.Withheld.Uncovered at that time.
+	Uncovered int `json:"uncovered,omitempty"`
 }
 
 // Restore is the latest restore of the store. The store cannot know what happened after its backup, so every key and secret
@@ -34,8 +37,9 @@ type Restore struct {
 	At          time.Time
 	isObserving bool
 
-	review  review
-	version int64
+	withheld selfservice.Withheld
+	review   review
+	version  int64
 }
 
 // ReadRestore returns the latest restore.
@@ -46,13 +50,17 @@ func ReadRestore(ctx context.Context, store persistence.Catalogue) (r Restore, _
 		return r, err
 	}
 	if f := hcp.Freezes(freezes).Observing(); f != nil {
-		return Restore{At: f.Since, isObserving: true}, nil
+		r.At, r.isObserving = f.Since, true
+	} else {
+		resume, err := catalog.LastResume(ctx, store)
+		if err != nil || resume.At.IsZero() {
+			return r, err
+		}
+		r.At = resume.At
 	}
-	resume, err := catalog.LastResume(ctx, store)
-	if err != nil || resume.At.IsZero() {
+	if r.withheld, err = selfservice.ReadWithheld(ctx, store); err != nil {
 		return r, err
 	}
-	r.At = resume.At
 	record, err := store.GetRecord(ctx, recordReview, reviewID)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return r, nil
@@ -72,9 +80,14 @@ func (r Restore) had(m resource.Meta) bool { return r.isObserving || m.CreatedAt
 // Doubts reports whether a resource is from the backup, and no operator has reviewed that yet.
 func (r Restore) Doubts(m resource.Meta) bool { return r.had(m) && !r.isReviewed() }
 
+// Withholds reports whether a resource cannot be used, because no journal has told what was revoked after its backup.
+func (r Restore) Withholds(m resource.Meta) bool {
+	return r.had(m) && (r.withheld.IsUncovered() || r.review.Uncovered < r.withheld.Uncovered)
+}
+
 // Review returns the change that records an operator's review.
 func (r Restore) Review(now time.Time) persistence.RecordChange {
-	body, _ := json.Marshal(review{ResumedAt: r.At, At: now}) // Times always encode.
+	body, _ := json.Marshal(review{ResumedAt: r.At, At: now, Uncovered: r.withheld.Uncovered}) // Times always encode.
 	return persistence.RecordChange{Record: persistence.Record{Kind: recordReview, ID: reviewID, Version: r.version, Body: body}}
 }
 

@@ -133,14 +133,15 @@ func put(ctx context.Context, s *Secret, env kind.Env) error {
 	return addVersion(s, env, args.Value, args.ValueBase64)
 }
 
-func countValues(s *Secret, env kind.Env) {
-	var kib int64
-	for _, v := range s.Status.Versions {
+func countValues(s *Secret, env kind.Env) { env.Count(quotaKiB, s.Status.sizeKiB()) }
+
+func (s SecretStatus) sizeKiB() (kib int64) {
+	for _, v := range s.Versions {
 		if v.State != stateDestroyed {
 			kib += int64(v.SizeBytes+1023) / 1024
 		}
 	}
-	env.Count(quotaKiB, kib)
+	return kib
 }
 
 // FindSecret returns a project's secret, given its name, ID or LRN.

@@ -18,6 +18,9 @@ func compareValue(ctx context.Context, s Secret, env kind.Env) (kind.Difference,
 		if latest.State != stateActive { // The value may be the one that somebody has revoked.
 			return kind.Difference{Differs: true, Fixed: "the latest version is " + latest.State + "; add one with hcpctl secret put"}, nil
 		}
+		if err := checkConfirmed(ctx, env.Store, s.Meta); err != nil {
+			return kind.Difference{}, err
+		}
 		stored, err := kind.Unseal(ctx, env.Store, env.Sealer, s.Meta, latest.sealedAs())
 		if err != nil || subtle.ConstantTimeCompare(stored, value) == 1 {
 			return kind.Difference{}, err

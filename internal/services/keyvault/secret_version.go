@@ -165,6 +165,9 @@ func ReadValue(ctx context.Context, store persistence.Store, sealer persistence.
 		return out, hcp.Errorf(hcp.CodeNotFound, "version_deleted", "version %d of the secret has been deleted", v.Version).
 			WithHint("an owner of the project can run hcpctl secret undelete-version " + s.ID + " --version " + strconv.Itoa(v.Version))
 	}
+	if err := checkConfirmed(ctx, store, s.Meta); err != nil {
+		return out, err
+	}
 	value, err := kind.Unseal(ctx, store, sealer, s.Meta, v.sealedAs())
 	if hcp.IsCode(errors.Unwrap(err), hcp.CodeNotFound) {
 		return out, kind.ErrRace // A commit has destroyed it since the row was read.

@@ -76,7 +76,10 @@ func findKeyByID(ctx context.Context, store persistence.Store, project hcp.Proje
 	if isUnknown || err == nil && k.ID != id {
 		return Key{}, hcp.KeyMissing(id)
 	}
-	return k, err
+	if err != nil {
+		return k, err
+	}
+	return k, checkConfirmed(ctx, store, k.Meta)
 }
 
 // findAnywhere returns a key of any project, even a deleted one.

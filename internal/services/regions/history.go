@@ -6,6 +6,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/region"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -56,6 +57,8 @@ type changes struct {
 	HasMore bool           `json:"has_more"`
 	// NeedsSnapshot is true if no entries lead from the follower's position to the home's.
 	NeedsSnapshot bool `json:"needs_snapshot"`
+	// Withholds is true if the home itself withholds roles or keys after a restore, and so cannot vouch for them.
+	Withholds bool `json:"withholds,omitempty"`
 }
 
 // maxPulled bounds the changes in one reply, which has at least one entry.
@@ -97,7 +100,8 @@ func (s *Service) servePull(ctx context.Context, _ envelope, after region.Positi
 		out.Entries = append(out.Entries, entry)
 		size += 1 + len(entry.Changes)
 	}
-	return out, nil
+	out.Withholds, err = selfservice.WithholdsShared(ctx, s.Store, s.Clock.Now())
+	return out, err
 }
 
 // snapshot is all shared records at one position.

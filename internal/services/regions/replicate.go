@@ -7,6 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/region"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -70,6 +71,10 @@ func (s *Service) catchUp(ctx context.Context) error {
 }
 
 func (s *Service) pull(ctx context.Context, state region.State) (more bool, _ error) {
+	withheld, err := selfservice.ReadWithheld(ctx, s.Store)
+	if err != nil {
+		return false, err
+	}
 	pulled, err := ask[changes](ctx, s, state, state.Home(), verbPull, state.Position)
 	if err == nil {
 		err = checkTerm(state, pulled.Term)
@@ -86,7 +91,15 @@ func (s *Service) pull(ctx context.Context, state region.State) (more bool, _ er
 			return false, err
 		}
 	}
-	return pulled.HasMore, nil
+	if pulled.HasMore || pulled.Withholds {
+		return pulled.HasMore, nil
+	}
+	// The copy is now the home's, so a restore of this region has left nothing in it that was revoked.
+	confirmation, err := withheld.ConfirmShared(ctx, s.Store, s.Clock.Now())
+	if len(confirmation) == 0 {
+		return false, err
+	}
+	return false, s.commit(ctx, confirmation...)
 }
 
 // checkTerm refuses what a region says that was the home in an earlier term, and has not noticed that it has ended.

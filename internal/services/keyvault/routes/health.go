@@ -23,14 +23,17 @@ func unreviewedRestore(s *rest.Server, ctx context.Context) ([]v1.Attention, err
 	if err != nil || len(doubted) == 0 {
 		return nil, err
 	}
+	message := fmt.Sprintf("%d of the tenants' keys and secrets may have lost versions in the restore of the database", len(doubted))
+	if restore.Withholds(doubted[0].Meta) {
+		message += ", and cannot be used because they may have been revoked after its backup"
+	}
 	return []v1.Attention{{
 		Severity: v1.HealthWarning,
 		Reason:   "keys_restored",
-		Message: fmt.Sprintf("%d of the tenants' keys and secrets may have lost versions, or have been revived, in the restore of the database",
-			len(doubted)),
-		Hint:  "list them with hcpctl key restored, tell their owners, and then run hcpctl key acknowledge-restore",
-		Since: &restore.At,
-		Count: len(doubted),
+		Message:  message,
+		Hint:     "list them with hcpctl key restored, tell their owners, and then run hcpctl key acknowledge-restore",
+		Since:    &restore.At,
+		Count:    len(doubted),
 	}}, nil
 }
 
@@ -74,7 +77,7 @@ func findRestored(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
 		return []hcp.Condition{{
 			Type:    "restored",
 			Reason:  "database_restored",
-			Message: "HCP's database was restored from a backup, which has undone any later change of the " + r.Kind + ", also new versions",
+			Message: "HCP's database was restored from a backup, so the " + r.Kind + " lacks later changes, such as new versions",
 			Since:   restore.At,
 		}}, nil
 	}, err

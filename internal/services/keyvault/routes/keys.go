@@ -38,6 +38,13 @@ func operation[In, Out any](s handlers, action, name, summary string, compute fu
 		if err := cmp.Or(err, c.Decode(&in)); err != nil {
 			return rest.Answer{}, err
 		}
+		withheld, err := s.Access.Withheld(c.Ctx)
+		if err == nil {
+			err = keyvault.CheckConfirmed(c.Ctx, s.Store, withheld, k.Meta)
+		}
+		if err != nil {
+			return rest.Answer{}, err
+		}
 		return rest.OKOr(compute(c, k, in))
 	}
 	return rest.Route{

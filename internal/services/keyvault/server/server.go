@@ -11,7 +11,11 @@ import (
 
 // Service returns what the service adds to hcpd.
 func Service() service.Service {
-	return service.Service{Open: open, Facades: []service.Facade{{Address: keyvault.Listen(), Handler: vaultapi.Serve}}}
+	return service.Service{
+		Open:        open,
+		Facades:     []service.Facade{{Address: keyvault.Listen(), Handler: vaultapi.Serve}},
+		Revocations: keyvault.Revocations(),
+	}
 }
 
 func open(d service.Deps) (service.Instance, error) {

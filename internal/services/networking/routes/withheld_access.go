@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// withheldAccess is what is withheld of the roles and keys that projects have granted.
+// withheldAccess is what is withheld of the roles, access keys and event consumers.
 type withheldAccess struct {
 	state  selfservice.Withheld
 	grants []selfservice.Grant

@@ -17,7 +17,9 @@ import (
 )
 
 // Service returns what the service adds to hcpd.
-func Service() service.Service { return service.Service{CheckSettings: checkSettings, Open: open} }
+func Service() service.Service {
+	return service.Service{CheckSettings: checkSettings, Open: open, Revocations: subscriptions.Revocations()}
+}
 
 func checkSettings(cfg config.Config) error {
 	_, err := newSenders(settings.Senders(cfg), clock.Real(), "")
