@@ -27,8 +27,8 @@ type Access struct {
 	now   func() time.Time
 
 	subjects recent[hcp.Subject]
-	accounts recent[hcp.Subject]           // by ID
-	bindings recent[[]selfservice.Binding] // by subject, or group:NAME
+	accounts recent[hcp.Subject]       // by ID
+	bindings recent[[]hcp.RoleBinding] // by subject, or group:NAME
 	groups   recent[map[string][]string]
 	roles    recent[map[string]Role]
 	withheld recent[selfservice.Withheld]
@@ -124,9 +124,9 @@ func (a *Access) inForce(ctx context.Context, name string, glass *hcp.BreakGlass
 	return a.grantsOf(ctx, name, bindings, glass)
 }
 
-func (a *Access) readBindings(ctx context.Context, name string) ([]selfservice.Binding, error) {
-	return a.bindings.get(name, a.now(), func() ([]selfservice.Binding, error) {
-		return all[selfservice.Binding](ctx, a.store, persistence.RecordBinding, name)
+func (a *Access) readBindings(ctx context.Context, name string) ([]hcp.RoleBinding, error) {
+	return a.bindings.get(name, a.now(), func() ([]hcp.RoleBinding, error) {
+		return all[hcp.RoleBinding](ctx, a.store, persistence.RecordBinding, name)
 	})
 }
 
@@ -135,7 +135,7 @@ func (a *Access) Withheld(ctx context.Context) (selfservice.Withheld, error) {
 	return a.withheld.get("", a.now(), func() (selfservice.Withheld, error) { return selfservice.ReadWithheld(ctx, a.store) })
 }
 
-func (a *Access) grantsOf(ctx context.Context, name string, bindings []selfservice.Binding, glass *hcp.BreakGlass) (Grants, error) {
+func (a *Access) grantsOf(ctx context.Context, name string, bindings []hcp.RoleBinding, glass *hcp.BreakGlass) (Grants, error) {
 	now := a.now()
 	var grants Grants
 	for _, b := range bindings {

@@ -36,7 +36,7 @@ func grantRevocable(l *lab) revocable {
 	l.ok("POST", "/v1/ops/role-bindings", kind.Body{"subject": "sa:robot", "role": auth.CloudOperator})
 	key := l.ok("POST", robotPath+"/keys", kind.Body{}).resource
 	r := revocable{lab: l, keyID: fmt.Sprint(key["id"]), accessKey: fmt.Sprint(key["access_key"])}
-	r.token = fmt.Sprint(r.exchange().resource["access_token"])
+	r.token = fmt.Sprint(r.exchange().resource["token"])
 	l.require(r.as(r.token, "GET", "/v1/ops/system", nil).succeeded(), "the key gives no access: %s", r.exchange().text)
 	l.ok("POST", demoProject+"/secrets", kind.Body{"name": "pw", "value": "leaked"})
 	l.ok("POST", demoProject+"/keys", kind.Body{"name": "k"})
@@ -168,8 +168,7 @@ func TestARestoreWithoutAJournalWithholdsEverything(t *testing.T) {
 				l.must(l.stop()) // The entries of this start prove nothing.
 				l.start()
 				n.readyFile = l.readyFile
-				r.expectRefused("key_withheld", "key_withheld", l.send("GET", "/v1/projects/unknown", nil).refusal,
-					l.send("GET", "/v1/projects/unknown", nil).refusal)
+				r.expectRefused("key_withheld", "key_withheld", "not_found", "not_found") // The owner has no role, and so sees no project.
 				n.ok("ops system withheld", r.keyID, "cloud-operator", "leaver", "dev@local")
 				l.expect(strings.Contains(l.ok("GET", "/v1/ops/system", nil).text, "revocation journal"), "the status does not say why")
 				n.resume()
@@ -183,6 +182,7 @@ func TestARestoreWithoutAJournalWithholdsEverything(t *testing.T) {
 				l.ok("POST", demoProject+"/keys", kind.Body{"name": "newer"})
 				l.encrypt(demoProject+"/keys/newer", "hi")
 
+				n.backup += "-later"
 				n.takeBackup() // A later restore that the journal covers confirms nothing.
 				n.restore()
 				r.expectRefused("key_withheld", "key_withheld", "secret_withheld", "key_withheld")

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
-	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -21,9 +19,6 @@ func hasExpired(b hcp.RoleBinding, now time.Time) bool {
 // storeBinding returns the change that stores a binding, in place of that version if it is not 0.
 func storeBinding(s *rest.Server, c *rest.Call, b hcp.RoleBinding, version int64) (rest.Change, error) {
 	rec, err := auth.BindingRecord(b)
-	if err == nil && c.Route.Scope == hcp.ScopeTenant {
-		rec.Body, err = json.Marshal(selfservice.Binding{RoleBinding: b, ByTenant: true})
-	}
 	if err != nil {
 		return rest.Change{}, err
 	}

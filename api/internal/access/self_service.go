@@ -136,13 +136,13 @@ func membersOf(s *rest.Server, c *rest.Call) (members []binding, _ error) {
 		if !bytes.Contains(r.Body, []byte(c.Project.ID)) && !bytes.Contains(r.Body, []byte(c.Project.Org)) {
 			continue // This saves decoding the bindings of all other tenants.
 		}
-		b, err := rest.Decoded[selfservice.Binding](r)
+		b, err := rest.Decoded[hcp.RoleBinding](r)
 		if err != nil {
 			return nil, err
 		}
 		applies := b.Project == c.Project.ID || b.Project == "" && b.Org == c.Project.Org
-		if applies && !hasExpired(b.RoleBinding, c.Now()) {
-			members = append(members, binding{RoleBinding: b.RoleBinding, record: r, isWithheld: withheld.HasBinding(b)})
+		if applies && !hasExpired(b, c.Now()) {
+			members = append(members, binding{RoleBinding: b, record: r, isWithheld: withheld.HasBinding(b)})
 		}
 	}
 	return members, nil

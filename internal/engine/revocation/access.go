@@ -8,7 +8,6 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/region"
-	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -73,7 +72,7 @@ func describeSelfService(s persistence.SelfService) State {
 }
 
 // describeBinding identifies a binding by what it grants, because granting that again creates another ID.
-func describeBinding(b selfservice.Binding) State {
+func describeBinding(b hcp.RoleBinding) State {
 	parts := []string{b.Subject, b.Role, string(b.Org), string(b.Project), b.Resource}
 	state := State{Object: strings.Join(parts, "|"), Grants: []string{Exists}}
 	if b.ExpiresAt != nil {
@@ -82,7 +81,7 @@ func describeBinding(b selfservice.Binding) State {
 	return state
 }
 
-func narrowBinding(b *selfservice.Binding, r Revoked) {
+func narrowBinding(b *hcp.RoleBinding, r Revoked) {
 	if end, has := r.instant(itemExpires); has && (b.ExpiresAt == nil || end.Before(*b.ExpiresAt)) {
 		b.ExpiresAt = &end
 	}

@@ -17,13 +17,6 @@ const recordWithheld persistence.RecordKind = "withheld_access"
 
 const withheldID = "withheld-access"
 
-// Binding is a role binding as it is stored.
-type Binding struct {
-	hcp.RoleBinding
-	// ByTenant is true if a tenant has granted or changed it.
-	ByTenant bool `json:"by_tenant,omitempty"`
-}
-
 // Withheld says which role bindings, access keys and event consumers grant nothing.
 type Withheld struct {
 	// IDs are those that existed when observe mode ended, and that no operator has applied since.
@@ -77,7 +70,7 @@ func (w Withheld) IsUncovered() bool { return w.restore != "" }
 func (w Withheld) hasAllShared() bool { return w.IsUncovered() && w.ConfirmedFor != w.restore }
 
 // HasBinding reports whether the binding is withheld.
-func (w Withheld) HasBinding(b Binding) bool {
+func (w Withheld) HasBinding(b hcp.RoleBinding) bool {
 	return b.Subject != region.Admin && (w.hasAllShared() || w.IDs[b.ID])
 }
 
@@ -129,7 +122,7 @@ func (w Withheld) List(ctx context.Context, store persistence.Catalogue, now tim
 	if !w.IsUncovered() && len(w.IDs) == 0 {
 		return nil, nil
 	}
-	bindings, err := persistence.ReadRecords[Binding](ctx, store, persistence.RecordBinding, "")
+	bindings, err := persistence.ReadRecords[hcp.RoleBinding](ctx, store, persistence.RecordBinding, "")
 	if err != nil {
 		return nil, err
 	}
