@@ -22,20 +22,34 @@ func (w *world) coveredRestore() []persistence.RecordChange {
 	return []persistence.RecordChange{w.record(persistence.RecordFreeze, string(f.ID), f.Key(), "", f), coverage.Change()}
 }
 
+// coverRestore records that the revocation journal has covered the restore with that freeze.
+func (w *world) coverRestore(freeze hcp.FreezeID) {
+	coverage, err := selfservice.ReadCoverage(w.t.Context(), w.store)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	coverage.Freeze, coverage.IsCovered = freeze, true
+	w.commit(persistence.Commit{Records: []persistence.RecordChange{coverage.Change()}})
+}
+
 // restored returns a node that has started on the store in observe mode, without a journal.
 func (w *world) restored() *world {
 	w.commit(persistence.Commit{Records: w.coveredRestore()[:1]})
 	return w.at(w.secondGateway())
 }
 
-// withAdmin makes the admin the only operator, and removes the roles of everybody else but the owner alice.
+// withAdmin makes the admin the only operator, and removes the roles and keys of everybody else but the owner alice.
 func (w *world) withAdmin() (_ *world, alice string) {
 	bindings, err := w.store.ListRecords(w.t.Context(), persistence.RecordBinding, "")
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	accounts, err := w.store.ListRecords(w.t.Context(), persistence.RecordSubject, "")
+	if err != nil {
+		w.t.Fatal(err)
+	}
 	alice = w.memberID("alice")
-	for _, r := range bindings {
+	for _, r := range slices.Concat(bindings, accounts) {
 		if r.ID != alice {
 			w.commit(persistence.Commit{Records: []persistence.RecordChange{{Record: r, Delete: true}}})
 		}

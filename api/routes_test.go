@@ -282,6 +282,7 @@ func (w *world) prepare(r api.Route) {
 	case "ops.freezes.delete":
 	case "ops.system.resume":
 		f.Scope, f.Target, f.Observe = hcp.FreezeAll, "", true
+		w.coverRestore(f.ID)
 	default:
 		return
 	}
