@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/annex"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/internal/events/outbox"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/platform/config"
@@ -34,6 +35,8 @@ type Service struct {
 	Facades []Facade
 	// Annexes are the service's own databases that belong in HCP's backups.
 	Annexes []annex.Schema
+	// Revocations declare the service's records and kinds whose revocations must outlast a restore of the store.
+	Revocations []revocation.Source
 }
 
 // Deps is what a node gives its services.
