@@ -407,6 +407,7 @@ const (
 	ConditionIOError            = hcp.ConditionIOError
 	ConditionNotEvaluated       = hcp.ConditionNotEvaluated
 	ConditionRestoreIncomplete  = hcp.ConditionRestoreIncomplete
+	ConditionTPMNotIncluded     = hcp.ConditionTPMNotIncluded
 	ConditionUnobserved         = hcp.ConditionUnobserved
 	ConsistencyCrash            = hcp.ConsistencyCrash
 	ConsistencyOffline          = hcp.ConsistencyOffline
@@ -528,6 +529,7 @@ const (
 	FormatImageReplicas         = hcp.FormatImageReplicas
 	FormatInstallationID        = hcp.FormatInstallationID
 	FormatKafka                 = hcp.FormatKafka
+	FormatKeyVersionGaps        = hcp.FormatKeyVersionGaps
 	FormatMetering              = hcp.FormatMetering
 	FormatOwnerOverride         = hcp.FormatOwnerOverride
 	FormatPoolSelection         = hcp.FormatPoolSelection
@@ -536,6 +538,7 @@ const (
 	FormatRaw                   = hcp.FormatRaw
 	FormatRegions               = hcp.FormatRegions
 	FormatResources             = hcp.FormatResources
+	FormatRevocationJournal     = hcp.FormatRevocationJournal
 	FormatRuleLists             = hcp.FormatRuleLists
 	FormatScopedKeys            = hcp.FormatScopedKeys
 	FormatScopedNames           = hcp.FormatScopedNames

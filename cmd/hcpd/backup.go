@@ -211,8 +211,8 @@ func (b *backups) unlock(store persistence.Store) (auditKey string, err error) {
 
 // afterRestore is what a person does next.
 const afterRestore = `Start hcpd and compare its inventory with the hypervisors'
-(hcpctl system status, hcpctl cluster orphans, hcpctl vm list). Keys, accounts and roles
-revoked since the backup are valid again, so revoke them again. Those that tenants granted are
-withheld (hcpctl system withheld). Then leave observe mode, which disables self-service access:
+(hcpctl system status, hcpctl cluster orphans, hcpctl vm list). HCP repeats the revocations since the
+backup. If its journal does not cover them, it withholds every credential but the new admin.token
+(hcpctl system withheld). Then leave observe mode:
   hcpctl system resume --reason "..."
 `

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +29,7 @@ func (p *plane) startRevocations(ctx context.Context) (stop func(), _ error) {
 		Store:       p.store,
 		Kinds:       p.kinds,
 		Sources:     p.revocationSources(),
-		Dir:         filepath.Join(p.cfg.Data, revocation.Directory),
+		Dir:         p.journalDir(),
 		Key:         key,
 		Node:        p.cfg.Node,
 		Clock:       p.clock,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/annex"
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	service "github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/backups/selfbackup"
@@ -22,7 +23,7 @@ import (
 
 func (p *plane) database() string { return filepath.Join(p.cfg.Data, "hcp.db") }
 
-func (p *plane) journalDir() string { return filepath.Join(p.cfg.Data, "revocations") }
+func (p *plane) journalDir() string { return filepath.Join(p.cfg.Data, revocation.Directory) }
 
 // annexes are the services' own databases that belong in a backup.
 func annexes() (all []annex.Schema) {

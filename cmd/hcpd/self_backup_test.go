@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -92,6 +93,7 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 	testenv.NeedTools(t, "restic")
 	l, image, content := withOwnData(t)
 	nas, key, otherKey := t.TempDir(), filepath.Join(t.TempDir(), "escrow.key"), filepath.Join(t.TempDir(), "other.key")
+	robot := grantRevocable(l)
 	l.must(l.stop())
 	l.readyFile, l.stop = start(t, l.data, "--events.disabled")
 	l.hcpctlOK("", "", "provider delete sim-backup --yes")
@@ -111,6 +113,16 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 	local, _ := filepath.Glob(filepath.Join(l.data, "backups", l.installation, "hcp-*"))
 	l.expectCommand(hcp.ExitOK, "image files: 1 of 1", "backup", "verify", local[len(local)-1])
 
+	l.hcpctlOK("", "", "service-account delete-key robot "+robot.keyID+" --yes")
+	journal, err := os.ReadDir(l.plane.journalDir())
+	l.must(err)
+	for _, file := range journal {
+		info, err := file.Info()
+		l.must(err)
+		l.awaitFiles(nas, fmt.Sprintf("control-plane-*/revocations/%s@%d", file.Name(), info.Size()))
+	}
+	l.awaitFiles(nas, "control-plane-*/revocations/current")
+
 	l.loseServer(key)
 	restore := []string{"backup", "restore", "latest", "--target", nas}
 	_, _ = command("new-key", otherKey)
@@ -127,6 +139,28 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 	l.expectCommand(hcp.ExitOK, l.installation, "backup", "list", "--target", nas)
 	l.expectCommand(hcp.ExitOK, "has 1 of the 1 image files", restore...)
 	l.expectOwnData(image, content)
+	if got := robot.exchange(); got.refusal != "bad_access_key" {
+		t.Errorf("the key that was revoked after the backup gives %s", got.text)
+	}
+}
+
+// An import of backups created a lost key again, and enabled, although its owner had disabled it.
+func TestALostKeyThatWasDisabledComesBackDisabled(t *testing.T) {
+	runInLab(t, func(n *restorable, l *lab) {
+		n.ok("vm create a --image tiny --flavor tiny")
+		n.takeBackup()
+		n.ok("key create disks")
+		n.ok("volume create enc --size-gib 1 --key disks --near-vm a")
+		n.ok("backup create safe --volume enc")
+		n.ok("key disable disks")
+		n.restore()
+		n.resume()
+		n.ok("ops backup-target import sim-backup demo")
+		refused := l.hcpctl(l.Project, "", "volume create again --from-backup safe")
+		l.expect(strings.Contains(refused.all, "key_disabled"), "the restore gives %s", refused.all)
+		n.ok("key enable disks")
+		n.ok("volume create again --from-backup safe")
+	})
 }
 
 func TestADatabaseIsBackedUpBeforeItsSchemaIsMigrated(t *testing.T) {

@@ -122,6 +122,9 @@ const FormatZoneSpread Format = "zone-spread"
 // and would lose its numbers in a rotation.
 const FormatKeyVersionGaps Format = "key-version-gaps"
 
+// FormatRevocationJournal says that every node journals its revocations. Earlier releases would leave gaps that nobody notices.
+const FormatRevocationJournal Format = "revocation-journal"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -145,6 +148,7 @@ func Formats() []Format {
 		FormatProjectAccess,
 		FormatRegions,
 		FormatResources,
+		FormatRevocationJournal,
 		FormatRuleLists,
 		FormatScopedKeys,
 		FormatScopedNames,

@@ -56,7 +56,7 @@ func (w *world) newStore(records ...persistence.RecordChange) persistence.Store 
 
 func newWorld(t *testing.T) *world {
 	w := &world{t: t}
-	installation := hcp.Installation{Formats: map[hcp.Format]time.Time{journalFormat: {}}}
+	installation := hcp.Installation{Formats: map[hcp.Format]time.Time{hcp.FormatRevocationJournal: {}}}
 	w.Journal = w.start(w.newStore(region.Put(persistence.RecordInstallation, "installation", 0, installation)), t.TempDir())
 	return w
 }

@@ -13,10 +13,6 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// journalFormat came with the same release as the journal. Until it is enabled, a node of an earlier release can revoke
-// access without writing an entry.
-const journalFormat = hcp.FormatRegions
-
 // restore is an observe mode for which nobody has checked the journal yet.
 type restore struct {
 	freeze     hcp.Freeze
@@ -167,7 +163,7 @@ func (r restore) whyUncovered(h head, d difference, installation hcp.Installatio
 		return "the revocation journal could not be replayed: " + d.failure.Error()
 	case len(d.entries) == 0:
 		return "the data directory has no revocation journal for this backup"
-	case h.Chain == 0, !installation.FormatEnabled(journalFormat):
+	case h.Chain == 0, !installation.FormatEnabled(hcp.FormatRevocationJournal):
 		return "the backup was made before all nodes kept a revocation journal"
 	case !d.isWhole:
 		return "the revocation journal has a gap after the backup"

@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -87,7 +88,7 @@ func (r *Keyring) Recover(ctx context.Context, project hcp.ProjectID, p Passphra
 		return err
 	}
 	return submit(resource.Request{Project: project, Kind: KindKey, Verb: resource.Update, Target: p.Key,
-		Body: json.RawMessage("{}"), Origin: recovery{p}})
+		Body: json.RawMessage("{}"), Origin: recovery{Passphrase: p}})
 }
 
 func (r *Keyring) recreate(ctx context.Context, project hcp.ProjectID, p Passphrase, submit func(resource.Request) error) error {
@@ -95,14 +96,19 @@ func (r *Keyring) recreate(ctx context.Context, project hcp.ProjectID, p Passphr
 	if err != nil {
 		return err
 	}
-	if wasDestroyed || !hcp.IsID(hcp.IDKindOf(KindKey), p.Key) {
+	revoked, err := revocation.Lookup(ctx, r.store, KindKey, p.Key)
+	if err != nil {
+		return err
+	}
+	origin := recovery{Passphrase: p, wasRevoked: revoked.Has(revocation.Disabled) || revoked.Has(revocation.Exists)}
+	if wasDestroyed || revoked.Has(revocation.Purged) || !hcp.IsID(hcp.IDKindOf(KindKey), p.Key) {
 		return hcp.KeyMissing(p.Key)
 	}
 	const description = "Created again by an import of backups. It opens their disks, but nothing else that the lost key has encrypted."
 	// A newer key may have taken the name.
 	for _, name := range []string{p.KeyName, fmt.Sprintf("%.50s-%s", p.KeyName, p.Key[len(p.Key)-8:])} {
 		body, _ := json.Marshal(map[string]string{"name": name, "description": description}) // Strings always encode.
-		err = submit(resource.Request{Project: project, Kind: KindKey, Verb: resource.Create, ID: p.Key, Body: body, Origin: recovery{p}})
+		err = submit(resource.Request{Project: project, Kind: KindKey, Verb: resource.Create, ID: p.Key, Body: body, Origin: origin})
 		if err == nil || hcp.AsError(err).Reason != "name_taken" {
 			break
 		}
@@ -111,11 +117,16 @@ func (r *Keyring) recreate(ctx context.Context, project hcp.ProjectID, p Passphr
 }
 
 // recovery is the origin of the create or the update that gives a key a passphrase.
-type recovery struct{ Passphrase }
+type recovery struct {
+	Passphrase
+	// wasRevoked says that the lost key had been disabled or deleted. It comes back disabled.
+	wasRevoked bool
+}
 
 func (r recovery) prepare(ctx context.Context, k *Key, env kind.Env) (err error) {
 	recovered := map[string]string{}
 	if k.Stored == nil {
+		k.Status.Disabled = r.wasRevoked
 		err = r.continueNumbers(ctx, k, env)
 	} else {
 		recovered, err = readRecovered(ctx, env.Store, env.Sealer, *k)

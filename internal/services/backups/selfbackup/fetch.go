@@ -189,7 +189,7 @@ func (j Journal) MergeInto(dir string) error {
 		err = os.MkdirAll(dir, 0o700)
 	}
 	for name, content := range j.Files {
-		if err == nil && int64(len(content)) > sizes[name] {
+		if size, has := sizes[name]; err == nil && (!has || int64(len(content)) > size) {
 			err = atomicfile.WriteFile(filepath.Join(dir, name), content, atomicfile.OwnerOnly)
 		}
 	}

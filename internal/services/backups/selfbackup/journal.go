@@ -59,7 +59,8 @@ func (k *Keeper) mirror(ctx context.Context, s situation) error {
 	place := s.Copy.Place + s.Copy.Name // A new copy may be in a new archive.
 	isCurrent := k.mirrored.place == place && k.Clock.Mono()-k.mirrored.at < confirmEvery
 	for name, size := range sizes {
-		isCurrent = isCurrent && k.mirrored.sizes[name] == size
+		sent, wasSent := k.mirrored.sizes[name]
+		isCurrent = isCurrent && wasSent && sent == size
 	}
 	if isCurrent {
 		return nil
@@ -116,7 +117,9 @@ func listVersions(ctx context.Context, notes backuptarget.Notes) (map[string][]i
 	return versions, err
 }
 
-func longest(sizes []int64) (n int64) {
+// longest is -1 without any size, because even an empty file tells of missing entries.
+func longest(sizes []int64) int64 {
+	n := int64(-1)
 	for _, size := range sizes {
 		n = max(n, size)
 	}
