@@ -96,6 +96,8 @@ func TestABackupOfThePreviousReleaseRestoresTheInstallationID(t *testing.T) {
 		}
 		return ""
 	})
+	done(t, n.Ops.Post("/v1/ops/system/resume", "", fields{"reason": "compared"}))
+	done(t, n.Ops.Post("/v1/ops/system/withheld/apply", "", fields{"all": true, "reason": "the first release kept no journal"}))
 	dropOrphans(t, p)
 }
 

@@ -165,7 +165,8 @@ func TestAReplayOnlyNarrows(t *testing.T) {
 	put(persistence.RecordBinding, "3", hcp.RoleBinding{Subject: "granted again", ExpiresAt: &soon})
 	put(persistence.RecordSubject, "a", hcp.Subject{Name: "enabled later"})
 	put(persistence.RecordSubject, "b", nil)
-	put(persistence.RecordSubject, "c", hcp.Subject{Name: "signed out", TokensFrom: soon, Revoked: []hcp.RevokedToken{{Sum: "s", Until: soon}}})
+	tokens := []hcp.RevokedToken{{Sum: "s", Until: soon}}
+	put(persistence.RecordSubject, "c", hcp.Subject{Name: "signed out", TokensFrom: soon, Revoked: tokens})
 
 	restore("backup")
 	w.expectCoverage(covered)
@@ -230,7 +231,8 @@ func TestTheJournalIsTrustedOnlyIfItIsWhole(t *testing.T) {
 			for range 2 { // What the first restore adds to the journal must not close a gap.
 				restore(c.cause)
 				w.restart()
-				if w.expectCoverage(c.outcome); c.outcome != covered {
+				w.expectCoverage(c.outcome)
+				if c.outcome != covered { // The second restore may give another reason.
 					c.outcome = "journal"
 				}
 			}
@@ -245,8 +247,8 @@ func TestEveryNodeGetsTheRevocationsOfAll(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 20 {
 		all.Go(func() {
-			name := fmt.Sprint("user", i)
-			if err := w.put([]*Journal{w.Journal, other}[i%2], persistence.RecordSubject, name, hcp.Subject{Name: name, Disabled: true}); err != nil {
+			name, node := fmt.Sprint("user", i), []*Journal{w.Journal, other}[i%2]
+			if err := w.put(node, persistence.RecordSubject, name, hcp.Subject{Name: name, Disabled: true}); err != nil {
 				t.Error(err)
 			}
 		})
