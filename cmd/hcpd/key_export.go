@@ -48,7 +48,7 @@ func runKey(args, environ []string, stdout, stderr io.Writer) error {
 	if err := selfbackup.NoteExport(cfg.Data, key.ID()); err != nil {
 		return fmt.Errorf("the key was exported, but hcpd cannot be told: %w", err)
 	}
-	_, err = fmt.Fprint(stderr, "Exported the master key. Keep it away from this server and from the backups, such as in a password manager.\n"+
+	_, err = fmt.Fprint(stderr, "Exported the master key. Keep it away from this server and from the backups, such as in a safe.\n"+
 		"Export it again after each hcpctl system rotate-key.\n")
 	return err
 }

@@ -47,7 +47,9 @@ func List(ctx context.Context, site backuptarget.Site, unlock Unlock) (all []Cop
 		}
 		for name, l := range labels {
 			password, err := l.password(ctx, unlock)
-			all = append(all, Copy{Name: name, Installation: id, Release: l.Release, Err: err, images: l.Images, archive: site.Archive(id, password)})
+			all = append(all, Copy{
+				Name: name, Installation: id, Release: l.Release, Err: err, images: l.Images, archive: site.Archive(id, password),
+			})
 		}
 	}
 	slices.SortFunc(all, func(a, b Copy) int {

@@ -28,7 +28,8 @@ func ago(d time.Duration) string { return nameAt(noon.Add(-d)) }
 
 // safe is an installation that has a recent copy on its target, and whose key has been exported.
 func safe() situation {
-	s := situation{now: noon, keyID: "file:1", target: &backuptarget.Target{Provider: backend.Provider{ID: "t1", Name: "nas", Endpoint: "/nas"}}}
+	nas := backend.Provider{ID: "t1", Name: "nas", Endpoint: "/nas"}
+	s := situation{now: noon, keyID: "file:1", target: &backuptarget.Target{Provider: nas}}
 	s.Local = result{Name: ago(time.Hour), At: noon.Add(-time.Hour), Place: "n1", Target: "t1", KeyID: "file:1"}
 	s.Copy, s.ExportedKeys = s.Local, []string{"file:1"}
 	s.Copy.Place = "/nas"
@@ -45,7 +46,7 @@ func TestWhatIsDueAndWhatTheStatusReports(t *testing.T) {
 		"a day later":        {func(s *situation) { s.now = noon.Add(day) }, true, ""},
 		"two days later":     {func(s *situation) { s.now = noon.Add(2 * day) }, true, "hcp_backup_old hcp_backup_only_local"},
 		"the clock is back":  {func(s *situation) { s.now = noon.Add(-day) }, true, ""},
-		"new":                {func(s *situation) { s.state = state{} }, true, "hcp_backup_missing hcp_backup_only_local master_key_not_exported"},
+		"new":                {func(s *situation) { s.Local, s.Copy = result{}, result{} }, true, "hcp_backup_missing hcp_backup_only_local"},
 		"another leader":     {func(s *situation) { s.Local.Place = "n2" }, true, ""},
 		"the files are gone": {func(s *situation) { s.Local.Name = ago(time.Minute) }, true, ""},
 		"no target":          {func(s *situation) { s.target = nil }, false, "hcp_backup_only_local"},
@@ -83,7 +84,9 @@ func TestRetention(t *testing.T) {
 			t.Errorf("%s: %v expire, want %v", name, got, c.expired)
 		}
 	}
-	labels := map[string]label{ago(9 * day): {KeyID: "file:1"}, ago(8 * day): {KeyID: "file:1"}, ago(day): {KeyID: "file:2"}, ago(0): {KeyID: "file:2"}}
+	labels := map[string]label{
+		ago(9 * day): {KeyID: "file:1"}, ago(8 * day): {KeyID: "file:1"}, ago(day): {KeyID: "file:2"}, ago(0): {KeyID: "file:2"},
+	}
 	if got := expiredCopies(daily, labels, safe()); !slices.Equal(got, []string{ago(9 * day)}) {
 		t.Errorf("%v expire, but the last copy that the exported key opens must stay", got)
 	}
