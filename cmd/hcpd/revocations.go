@@ -91,10 +91,11 @@ func (p *plane) revocationSources() []revocation.Source {
 	return sources
 }
 
-// isStoreOnly recognizes the reasons that hcpd backup restore, SQLite's lock file and a running PostgreSQL node give for observe
-// mode. A freeze has no other record of its cause. With an unknown reason, HCP withholds more, and never less.
+// isStoreOnly recognizes the reasons that hcpd backup restore and a running PostgreSQL node give for observe mode. SQLite's lock
+// file proves nothing, because a copy of a directory in use can have a later one than its database. A freeze has no other record
+// of its cause. With an unknown reason, HCP withholds more, and never less.
 func isStoreOnly(f hcp.Freeze) bool {
-	causes := []string{"restored from the backup of", "but this directory recorded", "but this node had seen"}
+	causes := []string{"restored from the backup of", "but this node had seen"}
 	return slices.ContainsFunc(causes, func(cause string) bool { return strings.Contains(f.Reason, cause) })
 }
 

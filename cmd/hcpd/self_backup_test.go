@@ -146,21 +146,34 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 
 // An import of backups created a lost key again, and enabled, although its owner had disabled it.
 func TestALostKeyThatWasDisabledComesBackDisabled(t *testing.T) {
-	runInLab(t, func(n *restorable, l *lab) {
-		n.ok("vm create a --image tiny --flavor tiny")
-		n.takeBackup()
-		n.ok("key create disks")
-		n.ok("volume create enc --size-gib 1 --key disks --near-vm a")
-		n.ok("backup create safe --volume enc")
-		n.ok("key disable disks")
-		n.restore()
-		n.resume()
-		n.ok("ops backup-target import sim-backup demo")
-		refused := l.hcpctl(l.Project, "", "volume create again --from-backup safe")
-		l.expect(strings.Contains(refused.all, "key_disabled"), "the restore gives %s", refused.all)
-		n.ok("key enable disks")
-		n.ok("volume create again --from-backup safe")
-	})
+	for name, hasJournal := range map[string]bool{"with the journal": true, "without it": false} {
+		t.Run(name, func(t *testing.T) {
+			runInLab(t, func(n *restorable, l *lab) { importDisabledKey(n, l, hasJournal) })
+		})
+	}
+}
+
+func importDisabledKey(n *restorable, l *lab, hasJournal bool) {
+	n.ok("vm create a --image tiny --flavor tiny")
+	n.takeBackup()
+	n.ok("key create disks")
+	n.ok("volume create enc --size-gib 1 --key disks --near-vm a")
+	n.ok("backup create safe --volume enc")
+	n.ok("key disable disks")
+	l.must(l.stop())
+	if !hasJournal {
+		l.must(os.RemoveAll(l.plane.journalDir()))
+	}
+	n.restore()
+	n.resume()
+	if !hasJournal {
+		n.ok("ops system apply-withheld --all --reason reviewed --yes")
+	}
+	n.ok("ops backup-target import sim-backup demo")
+	refused := l.hcpctl(l.Project, "", "volume create again --from-backup safe")
+	l.expect(strings.Contains(refused.all, "key_disabled"), "the restore gives %s", refused.all)
+	n.ok("key enable disks")
+	n.ok("volume create again --from-backup safe")
 }
 
 func TestADatabaseIsBackedUpBeforeItsSchemaIsMigrated(t *testing.T) {

@@ -124,3 +124,17 @@ func TestAPromotionListsWhatARestoredHomeDidAlone(t *testing.T) {
 	has(t, eu.admin.does("region discarded"), "other@local", "deleted region ap")
 	eu.as(eu.Ready.OtherToken).fails("vm list -p other", "disabled")
 }
+
+// The other regions would load the revoked access from it, and withhold nothing.
+func TestAHomeThatWithholdsAccessIsNotPromoted(t *testing.T) {
+	t.Parallel()
+	cloud := startCloud(t, "eu", "us")
+	eu, us := cloud["eu"], cloud["us"]
+	restore := eu.backUpAnd(eu.LoseJournal)
+	eu.admin.does("user update other@local --disabled --reason left")
+	us.as(eu.Ready.OtherToken).until("vm list -p other", "disabled")
+	restore()
+	eu.admin.until("system status", "has lost changes")
+	eu.admin.does("system resume --reason checked --yes")
+	eu.admin.fails("region promote --discard-newer --yes", "withholds roles or access keys")
+}

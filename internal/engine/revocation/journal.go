@@ -44,6 +44,9 @@ type Journal struct {
 	files files
 	// latest is the last entry that this node has tried to commit. Flushing it does not depend on the store.
 	latest entry
+	// seenAt is when Sync first saw the head with seenSum, on the monotonic clock, because the nodes' clocks can differ.
+	seenSum string
+	seenAt  time.Duration
 	// isRead is true once the files have been compared with the store.
 	isRead bool
 	// isFaultStored is false only if the store is known to have no fault of this node.

@@ -39,6 +39,8 @@ type shiftedClock struct {
 
 func (c shiftedClock) Now() time.Time { return c.Clock.Now().Add(*c.offset) }
 
+func (c shiftedClock) Mono() time.Duration { return c.Clock.Mono() + *c.offset }
+
 func (w *world) must(err error) {
 	w.t.Helper()
 	if err != nil {
@@ -284,12 +286,19 @@ func TestTheFilesStayFewAndOldEntriesGo(t *testing.T) {
 	for range 2 * maxFiles {
 		w.restart()
 	}
+	w.must(w.Sync(t.Context()))
 	w.offset = keepFor + markEvery
+	w.must(w.Sync(t.Context()))
+	if stored := read[entry](w, recordEntry); len(stored) < 2*maxFiles {
+		t.Errorf("one jump of the clock has left %d entries", len(stored))
+	}
+	w.must(w.Sync(t.Context()))
+	w.offset += markEvery
 	w.must(w.Sync(t.Context()))
 	restore := w.backUp()
 	w.setGroup("b")
-	if stored := read[entry](w, recordEntry); len(stored) != 2 {
-		t.Errorf("the store has %d entries, want 2", len(stored))
+	if stored := read[entry](w, recordEntry); len(stored) != 3 {
+		t.Errorf("the store has %d entries, want 3", len(stored))
 	}
 	for range 2 * maxFiles {
 		w.restart()

@@ -31,22 +31,26 @@ func (j *Journal) Sync(ctx context.Context) error {
 		if err := j.share(ctx, h); err != nil {
 			return err
 		}
-		now := j.Clock.Now()
-		isDue := now.Sub(h.Time).Abs() >= markEvery
+		if h.Sum != j.seenSum {
+			j.seenSum, j.seenAt = h.Sum, j.Clock.Mono()
+		}
+		now, last := j.Clock.Now(), h.Time
+		isDue := j.Clock.Mono()-j.seenAt >= markEvery
 		if isDue {
 			if err := j.commitHead(ctx, h, persistence.Commit{}, h.next(j.key, now, nil)); err != nil {
 				return err
 			}
 		}
 		if isDue || h.Seq-h.Oldest >= maxEntries+batchSize {
-			return j.prune(ctx, h)
+			return j.prune(ctx, h, last)
 		}
 		return nil
 	})
 }
 
-// prune drops the store's oldest entries, but never its last. The files lose them at their next compaction.
-func (j *Journal) prune(ctx context.Context, h *head) error {
+// prune drops the store's oldest entries, but never its last. The files lose them at their next compaction. An entry must
+// also have been too old at the time of the entry before the mark, so that a clock that is briefly wrong drops none.
+func (j *Journal) prune(ctx context.Context, h *head, before time.Time) error {
 	for {
 		entries, err := j.readEntries(ctx, h.Oldest, min(h.Oldest+batchSize, h.Seq)-1)
 		if err != nil {
@@ -55,7 +59,7 @@ func (j *Journal) prune(ctx context.Context, h *head) error {
 		var c persistence.Commit
 		next := *h
 		for _, e := range entries {
-			if h.Seq-e.Seq < maxEntries && h.Time.Sub(e.Time) < keepFor {
+			if h.Seq-e.Seq < maxEntries && min(h.Time.Sub(e.Time), before.Sub(e.Time)) < keepFor {
 				break
 			}
 			record := persistence.Record{Kind: recordEntry, ID: entryID(e.Seq), Version: 1}

@@ -100,7 +100,12 @@ func (r *Keyring) recreate(ctx context.Context, project hcp.ProjectID, p Passphr
 	if err != nil {
 		return err
 	}
-	origin := recovery{Passphrase: p, wasRevoked: revoked.Has(revocation.Disabled) || revoked.Has(revocation.Exists)}
+	restore, err := ReadRestore(ctx, r.store)
+	if err != nil {
+		return err
+	}
+	isUnknown := restore.withheld.Uncovered > 0 && p.KeyCreatedAt.Before(restore.At) // No journal tells what became of it.
+	origin := recovery{Passphrase: p, wasRevoked: isUnknown || revoked.Has(revocation.Disabled) || revoked.Has(revocation.Exists)}
 	if wasDestroyed || revoked.Has(revocation.Purged) || !hcp.IsID(hcp.IDKindOf(KindKey), p.Key) {
 		return hcp.KeyMissing(p.Key)
 	}
@@ -119,7 +124,7 @@ func (r *Keyring) recreate(ctx context.Context, project hcp.ProjectID, p Passphr
 // recovery is the origin of the create or the update that gives a key a passphrase.
 type recovery struct {
 	Passphrase
-	// wasRevoked says that the lost key had been disabled or deleted. It comes back disabled.
+	// wasRevoked says that the lost key may have been disabled or deleted. It comes back disabled.
 	wasRevoked bool
 }
 

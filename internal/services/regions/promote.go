@@ -73,6 +73,11 @@ func (s *Service) Promote(ctx context.Context, in v1.PromoteRegion, isDryRun boo
 				WithHint("promote that region instead; if each has changes that the other lacks, repeat with --discard-newer to undo its changes")
 		}
 	}
+	if !mustHandOver { // The other regions would load its grants, and withhold none of them.
+		if err := s.checkNothingWithheld(ctx, "this region"); err != nil {
+			return p, err
+		}
+	}
 	if mustHandOver && !isDryRun {
 		if _, err := ask[nothing](ctx, s, state, state.Home(), verbHandOver, handOver{state.Position, next}); err != nil {
 			return p, err
