@@ -106,7 +106,7 @@ func TestH13_WhatWasTakenAwayEndsWithinTwoSeconds(t *testing.T) {
 				t.Fatalf("%s: it does not count to begin with", name)
 			}
 		}
-		if r.reads != 4 { // The subject, its bindings, the groups and the region, once each.
+		if r.reads != 6 { // The subject, its bindings, the groups, the region, the freezes and what is withheld, once each.
 			t.Errorf("%s: %d reads for three calls", name, r.reads)
 		}
 		row.take(r)

@@ -120,6 +120,12 @@ func NewIssuer(ctx context.Context, keys persistence.Keys, sealer persistence.Se
 func RingKey(ctx context.Context, keys persistence.Keys, sealer persistence.Sealer, purpose, sealContext string, n int) ([]byte, error) {
 	fresh := make([]byte, n)
 	rand.Read(fresh)
+	return storeRingKey(ctx, keys, sealer, purpose, sealContext, fresh)
+}
+
+// storeRingKey returns fresh, unless the store already has a key for the purpose.
+func storeRingKey(ctx context.Context, keys persistence.Keys, sealer persistence.Sealer, purpose, sealContext string, fresh []byte,
+) ([]byte, error) {
 	sealed, err := sealer.Seal(fresh, sealContext)
 	if err != nil {
 		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the key for %s could not be encrypted", purpose).WithCause(err)
@@ -128,6 +134,10 @@ func RingKey(ctx context.Context, keys persistence.Keys, sealer persistence.Seal
 	if err != nil {
 		return nil, err
 	}
+	return openRingKey(sealer, stored, purpose, sealContext, len(fresh))
+}
+
+func openRingKey(sealer persistence.Sealer, stored hcp.Sealed, purpose, sealContext string, n int) ([]byte, error) {
 	key, err := sealer.Open(stored, sealContext)
 	if err != nil {
 		return nil, hcp.Errorf(hcp.CodeInternal, "seal", "the key for %s could not be decrypted", purpose).

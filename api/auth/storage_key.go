@@ -9,6 +9,6 @@ import (
 // StorageKeySeed returns a function that reads the key from which the secrets of storage keys are derived.
 func StorageKeySeed(keys persistence.Keys, sealer persistence.Sealer) func(context.Context) ([]byte, error) {
 	return func(ctx context.Context) ([]byte, error) {
-		return RingKey(ctx, keys, sealer, "storage-key/hmac", "ring/storage-key/hmac", 32)
+		return DerivedKey(ctx, keys, sealer, "storage-key/hmac", 32)
 	}
 }

@@ -19,6 +19,6 @@ const (
 // WebhookKey returns a function that reads the key from which the secrets of webhooks are derived.
 func WebhookKey(keys persistence.Keys, sealer persistence.Sealer) func(context.Context) ([]byte, error) {
 	return func(ctx context.Context) ([]byte, error) {
-		return RingKey(ctx, keys, sealer, "webhook/hmac", "ring/webhook/hmac", 32)
+		return DerivedKey(ctx, keys, sealer, "webhook/hmac", 32)
 	}
 }

@@ -21,6 +21,17 @@ import (
 
 const storedMessage = "MARKER-4111"
 
+// failOnAbort keeps a lab that gives up from ending the other tests.
+func failOnAbort(t *testing.T) {
+	switch r := recover().(type) {
+	case nil:
+	case abort:
+		t.Error(r)
+	default:
+		panic(r)
+	}
+}
+
 // withOwnData returns a lab with a message and a captured image, and the name and the content of that image's file.
 func withOwnData(t *testing.T) (l *lab, file string, content []byte) {
 	l = newLab(t, func(*webServer) kind.Registry { return services.All() })
@@ -45,8 +56,8 @@ func (l *lab) loseServer(key string) {
 
 func (l *lab) expectOwnData(file string, content []byte) {
 	l.t.Helper()
-	l.start()
 	l.hcpctlOK("", "", "system resume --reason test --yes")
+	l.hcpctl("", "", "system apply-withheld --all --reason reviewed --yes") // It is needed without a journal.
 	if restored, err := os.ReadFile(filepath.Join(l.data, "images", file)); err != nil || !bytes.Equal(restored, content) {
 		l.t.Errorf("the file of the captured image is not back: %v", err)
 	}
@@ -77,6 +88,7 @@ func (l *lab) expectCommand(code int, says string, args ...string) {
 // CV5: on a new server, the queue was empty and a captured image had no file.
 func TestOneBackupFileHasTheMessagesAndTheImageFiles(t *testing.T) {
 	t.Parallel()
+	defer failOnAbort(t)
 	l, image, content := withOwnData(t)
 	file := filepath.Join(t.TempDir(), "store.backup")
 	l.expectCommand(hcp.ExitOK, "image files: 1 of 1", "backup", "create", file)
@@ -84,6 +96,7 @@ func TestOneBackupFileHasTheMessagesAndTheImageFiles(t *testing.T) {
 	l.expectCommand(hcp.ExitOK, "lacks image files", "backup", "verify", file+"2")
 	l.loseServer(filepath.Join(l.data, "hcp.key"))
 	l.expectCommand(hcp.ExitOK, "The messages were restored", "backup", "restore", file)
+	l.start()
 	l.expectOwnData(image, content)
 }
 
@@ -91,6 +104,7 @@ func TestOneBackupFileHasTheMessagesAndTheImageFiles(t *testing.T) {
 func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 	t.Parallel()
 	testenv.NeedTools(t, "restic")
+	defer failOnAbort(t)
 	l, image, content := withOwnData(t)
 	nas, key, otherKey := t.TempDir(), filepath.Join(t.TempDir(), "escrow.key"), filepath.Join(t.TempDir(), "other.key")
 	robot := grantRevocable(l)
@@ -138,10 +152,11 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 
 	l.expectCommand(hcp.ExitOK, l.installation, "backup", "list", "--target", nas)
 	l.expectCommand(hcp.ExitOK, "has 1 of the 1 image files", restore...)
-	l.expectOwnData(image, content)
+	l.start()
 	if got := robot.exchange(); got.refusal != "bad_access_key" {
 		t.Errorf("the key that was revoked after the backup gives %s", got.text)
 	}
+	l.expectOwnData(image, content)
 }
 
 // An import of backups created a lost key again, and enabled, although its owner had disabled it.
@@ -176,8 +191,20 @@ func importDisabledKey(n *restorable, l *lab, hasJournal bool) {
 	n.ok("volume create again --from-backup safe")
 }
 
+// The seeds of backup keys, storage keys and agents were random, and so were lost with a store from before their first use.
+func TestARestoredStoreDerivesTheSameKeysAgain(t *testing.T) {
+	runInLab(t, func(n *restorable, l *lab) {
+		n.takeBackup()
+		before := n.ok("backup key")
+		n.restore()
+		n.resume()
+		l.expect(n.ok("backup key") == before, "the project has another backup key")
+	})
+}
+
 func TestADatabaseIsBackedUpBeforeItsSchemaIsMigrated(t *testing.T) {
 	t.Parallel()
+	defer failOnAbort(t)
 	const schema = 25
 	l := &lab{t: t, data: t.TempDir()}
 	stage, err := sqlite.NewStage(filepath.Join(l.data, "hcp.db"), false)

@@ -16,7 +16,7 @@ type signingSeed = atomic.Pointer[[]byte]
 func (s *Server) signingSecret(ctx context.Context, id string) (string, error) {
 	seed := s.signingSeed.Load()
 	if seed == nil {
-		key, err := auth.RingKey(ctx, s.Store, s.Sealer, "signing-key/hmac", "ring/signing-key/hmac", 32)
+		key, err := auth.DerivedKey(ctx, s.Store, s.Sealer, "signing-key/hmac", 32)
 		if err != nil {
 			return "", err
 		}

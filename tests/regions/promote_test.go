@@ -136,5 +136,5 @@ func TestAHomeThatWithholdsAccessIsNotPromoted(t *testing.T) {
 	restore()
 	eu.admin.until("system status", "has lost changes")
 	eu.admin.does("system resume --reason checked --yes")
-	eu.admin.fails("region promote --discard-newer --yes", "withholds roles or access keys")
+	eu.admin.fails("region promote --discard-newer", "withholds roles or access keys")
 }

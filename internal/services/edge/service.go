@@ -40,7 +40,7 @@ func (s Service) authorityOf(ctx context.Context, project hcp.ProjectID) (author
 	if s.Directory == "" {
 		return nil, errNoACME
 	}
-	seed, seedErr := auth.RingKey(ctx, s.Store, s.Sealer, "acme/accounts", "ring/acme/accounts", sha256.Size)
+	seed, seedErr := auth.DerivedKey(ctx, s.Store, s.Sealer, "acme/accounts", sha256.Size)
 	scalar, err := hkdf.Key(sha256.New, seed, nil, string(project), sha256.Size)
 	if err := cmp.Or(seedErr, err); err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func hubOf(job *kind.Job) *Hub { return kind.Instance[*Hub](job.Services) }
 
 // Identity returns the certificate of the listeners.
 func (h *Hub) Identity(ctx context.Context) (tls.Certificate, error) {
-	seed, err := auth.RingKey(ctx, h.store, h.sealer, "agents/ed25519", "ring/agents/ed25519", ed25519.SeedSize)
+	seed, err := auth.DerivedKey(ctx, h.store, h.sealer, "agents/ed25519", ed25519.SeedSize)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
