@@ -42,7 +42,7 @@ func TestAnAnnexWhoseLogIsRemovedRefusesWritesAndKeepsItsData(t *testing.T) {
 		return a
 	}
 	a := openAndRun(`create table kept (x)`)
-	if err := os.Remove(s.annexPath("trial") + "-wal"); err != nil {
+	if err := os.Remove(annexPath(s.path, "trial") + "-wal"); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.Transact(nil, func(context.Context, annex.Querier) error { return nil }); err == nil {
