@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/api/internal/health"
 	"github.com/lotuscloud/hcp/api/internal/images"
 	"github.com/lotuscloud/hcp/api/internal/jobs"
+	"github.com/lotuscloud/hcp/api/internal/orphans"
 	"github.com/lotuscloud/hcp/api/internal/projects"
 	"github.com/lotuscloud/hcp/api/internal/search"
 	"github.com/lotuscloud/hcp/api/internal/system"
@@ -37,6 +38,7 @@ func (s *Server) buildAreas() []rest.Area {
 		jobs.Area(s.rest),
 		kinds.Area(s.rest),
 		s.rest.ManualArea(docs.Files),
+		orphans.Area(),
 		projects.Area(),
 		search.Area(),
 		s.system.Area(),

@@ -85,12 +85,11 @@ func (a *Actor) searchVolumes(ctx context.Context, d drivers.Driver, cluster hcp
 	return result, nil
 }
 
-// onSearchedVolumes keeps the number in the cluster's record, for the system status. A VM without a marker was released
-// with its volumes on purpose, but only HCP can open an encrypted one.
+// onSearchedVolumes keeps the number in the cluster's record, for the system status.
 func (a *Actor) onSearchedVolumes(result searchedVolumes) {
 	count, keyless := len(result.Duplicates), 0
 	for _, v := range result.Items {
-		if v.AttachedTo == "" || v.Marker != "" || v.Key != "" {
+		if !v.IsReleased() {
 			count++
 		}
 		if v.AttachedTo != "" && v.IsKeyLost {

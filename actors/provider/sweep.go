@@ -84,7 +84,13 @@ func (a *Actor) list(s *sweep, d drivers.Driver) (err error) {
 		s.isListFailed = true
 		return err
 	}
-	return a.reportAhead(ctx, s.index.WithoutRow(s.seen))
+	if err := a.reportAhead(ctx, s.index.WithoutRow(s.seen)); err != nil {
+		return err
+	}
+	if err := a.reportOrphans(ctx, s.index.WithoutRow(s.seen), s.unreached); err != nil {
+		a.log.Debug("failed to store which VMs have no record", "err", err) // The next scan repeats it.
+	}
+	return nil
 }
 
 // reportAhead tells the actor which markers are ahead of the store.

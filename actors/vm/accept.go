@@ -30,6 +30,9 @@ func (c *Core) Accept(st State, cmd hcp.Command, now time.Time) (Decision, error
 	if cmd.Verb == hcp.VerbAdopt {
 		return t.acceptAdopt(cmd)
 	}
+	if cmd.Verb == hcp.VerbReinstate {
+		return t.acceptReinstate(cmd)
+	}
 	if !st.exists() || st.VM.Lifecycle == hcp.LifecycleDeleted && cmd.Verb != hcp.VerbAbandon && !t.isForKeptVolume(cmd) &&
 		(st.VM.Counterpart == nil || cmd.Verb != hcp.VerbConfirmMove && cmd.Verb != hcp.VerbReconcileMove) {
 		return Decision{}, hcp.NotFound("VM")

@@ -6,7 +6,9 @@ import (
 )
 
 // begins reports whether the verb brings the VM's record into being.
-func begins(v hcp.Verb) bool { return v == hcp.VerbCreate || v == hcp.VerbAdopt }
+func begins(v hcp.Verb) bool {
+	return v == hcp.VerbCreate || v == hcp.VerbAdopt || v == hcp.VerbReinstate
+}
 
 // acceptAdopt takes a machine that is there under a new record. The provider id
 // stands in the very commit that accepts it, and the store takes it once in a

@@ -41,6 +41,8 @@ type SystemStatus struct {
 
 	Installation string         `json:"installation,omitempty" doc:"ID of this HCP installation. It is written beside the ownership markers and survives a restore"`
 	Formats      []FormatStatus `json:"formats,omitempty" doc:"Data formats that the responding node supports"`
+
+	NextStep *RestoreStep `json:"next_step,omitempty" doc:"After a restore of the database, what to do next. It is absent once nothing is left"`
 }
 
 // FormatStatus says whether a data format is written, or which nodes prevent that.

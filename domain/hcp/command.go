@@ -34,6 +34,8 @@ const (
 	VerbRetryUndo Verb = "job.retry_undo"
 	// VerbAbandon ends a job by an operator's word: what it left is theirs now.
 	VerbAbandon Verb = "job.abandon"
+	// VerbReinstate stores the record of a VM again that a restore has lost.
+	VerbReinstate Verb = "vm.reinstate"
 	// VerbAdopt takes a machine that HCP did not make; VerbUnmanage lets one go as it is.
 	VerbAdopt    Verb = "vm.adopt"
 	VerbUnmanage Verb = "vm.unmanage"

@@ -61,6 +61,9 @@ func (j Judged) Covers(marker VMID) bool {
 	return marker == j.Marker || marker < j.Marker && (j.At.IsZero() || !marker.Time().After(j.At))
 }
 
+// ReasonDatabaseRestored is the reason of a job or a condition that a restore of the store has ended or caused.
+const ReasonDatabaseRestored = "database_restored"
+
 // JudgedID is the id of the one record of Judged.
 const JudgedID = "judged"
 

@@ -37,3 +37,6 @@ type OrphanVolumes struct {
 	// Error says why there was no search.
 	Error string `json:"error,omitempty" doc:"Why the cluster could not be searched at all"`
 }
+
+// IsReleased reports whether the volume was left to a VM without a marker on purpose. Only HCP can open an encrypted one.
+func (v OrphanVolume) IsReleased() bool { return v.AttachedTo != "" && v.Marker == "" && v.Key == "" }

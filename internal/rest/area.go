@@ -45,6 +45,10 @@ type Area struct {
 	Checks []Check
 	// CheckCluster finds the items for `system status` that a cluster's record shows.
 	CheckCluster func(hcp.Cluster) []v1.Attention
+	// Orphans find the area's objects that the store does not know, for `system orphans` and `system adopt`.
+	Orphans []OrphanSource
+	// RestoreSteps are the area's steps after a restore of the store, of which `system status` names the next.
+	RestoreSteps []RestoreStep
 	// Pages serve browsers without authentication, by Fiber path. They are not in the OpenAPI document.
 	Pages map[string]fiber.Handler
 	// Endpoints take the POST requests of other installations, by path. They are not in the OpenAPI document.

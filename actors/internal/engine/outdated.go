@@ -11,7 +11,7 @@ import (
 
 // DatabaseRestored is the reason of an outdated job: one that discards data, and that a restored store lists as
 // unfinished. It may have ended long ago, so neither its steps nor its rollback may run.
-const DatabaseRestored = "database_restored"
+const DatabaseRestored = hcp.ReasonDatabaseRestored
 
 // Outdated returns the error of an outdated job.
 func Outdated() *hcp.Error {

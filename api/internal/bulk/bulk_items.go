@@ -42,16 +42,9 @@ func (b *bulkItems) auditRefusal(attempt *admission.Attempt, code hcp.Code) {
 	if code == "" {
 		return
 	}
-	item := item(b.c, attempt.Call.RequestID)
+	item := b.c.Item(attempt.Call.RequestID)
 	item.Target = attempt.LRN
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.refused = append(b.refused, item.AuditRow(string(code), code.Entry().Status))
-}
-
-// item returns a call about one VM of a bulk operation. It has its own request ID and audit row, but shares the trace.
-func item(c *rest.Call, request hcp.RequestID) *rest.Call {
-	one := *c
-	one.RequestID, one.Within, one.Key, one.Target = request, c.RequestID, nil, ""
-	return &one
 }

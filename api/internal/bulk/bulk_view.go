@@ -111,7 +111,7 @@ func cancelBulk(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		return rest.Answer{}, err
 	}
 	err = progress.Items.Cancel(func(cancel hcp.Command) error {
-		_, err := s.Do(item(c, rest.NewID[hcp.RequestID](s, hcp.KindRequest)), cancel)
+		_, err := s.Do(c.Item(rest.NewID[hcp.RequestID](s, hcp.KindRequest)), cancel)
 		return err
 	})
 	if err != nil {

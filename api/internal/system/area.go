@@ -18,5 +18,5 @@ func New(server *rest.Server) *Handlers { return &Handlers{Server: server} }
 
 // Area returns the routes of this package.
 func (s *Handlers) Area() rest.Area {
-	return rest.Area{Routes: slices.Concat(rootRoutes(), keyRoutes(), s.systemRoutes())}
+	return rest.Area{Routes: slices.Concat(rootRoutes(), keyRoutes(), s.systemRoutes()), RestoreSteps: restoreSteps()}
 }

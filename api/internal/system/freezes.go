@@ -7,6 +7,8 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
+	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
@@ -134,6 +136,13 @@ func resumeSystem(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	access, warnings, err := selfservice.AtResume(c.Ctx, s.Store, c.Now())
 	if err != nil {
 		return rest.Answer{}, err
+	}
+	lost, err := recovery.List(c.Ctx, s.Store)
+	if err != nil {
+		return rest.Answer{}, err
+	} else if len(orphan.Compare(lost, nil)) > 0 {
+		warnings = append(warnings, "newer resources have not been adopted, so their security group rules and DNS records are removed "+
+			"until you run hcpctl system adopt")
 	}
 	defer s.Catalog.Freezes.Forget()
 	defer s.Catalog.Infra.Forget()

@@ -125,6 +125,9 @@ func (s *Handlers) readStatus(c *rest.Call) (none v1.SystemStatus, err error) {
 		out.Mode = v1.ModeShared
 	}
 	out.Installation, out.Formats = sys.installation.ID, sys.formats(s.Kinds.Formats(), out.Mode)
+	if out.NextStep, err = s.nextStep(c.Ctx, sys.freezes.Observing() != nil, out.Attention); err != nil {
+		return none, err
+	}
 	if out.Jobs == nil {
 		out.Jobs = map[hcp.JobKind]map[hcp.JobState]int{}
 	}

@@ -16,7 +16,7 @@ type handlers struct {
 // Area returns the routes of this package.
 func Area(server *rest.Server) rest.Area {
 	s := &handlers{Server: server}
-	return rest.Area{Routes: slices.Concat(
+	area := rest.Area{Routes: slices.Concat(
 		s.vmRoutes(),
 		capabilityRoutes(),
 		bootLogRoutes(),
@@ -31,4 +31,7 @@ func Area(server *rest.Server) rest.Area {
 		vmMetricsRoutes(),
 		migrateRoutes(),
 	)}
+	area.Orphans, area.RestoreSteps = []rest.OrphanSource{orphanSource()}, restoreSteps()
+	area.Checks = append(area.Checks, rest.Check{Rank: rest.RankProvider, Find: orphanTrouble})
+	return area
 }

@@ -20,7 +20,8 @@ import (
 func Commands(a *command.App) *cobra.Command {
 	return a.Group("system", "Manage the control plane (operators)", systemStatus(a), systemUnhealthy(a), systemNodes(a), systemStore(a),
 		systemFreezes(a), systemFreeze(a), systemUnfreeze(a), systemResume(a), systemRotateKey(a), systemRotateDataKeys(a),
-		systemDataKeys(a), systemWithheld(a), systemApplyWithheld(a), systemOrphans(a), systemSelfService(a))
+		systemDataKeys(a), systemWithheld(a), systemApplyWithheld(a), systemOrphans(a), systemAdopt(a), systemForget(a),
+		systemSelfService(a))
 }
 
 func systemStatus(a *command.App) *cobra.Command {
@@ -62,6 +63,12 @@ func showStatus(a *command.App, s v1.SystemStatus) error {
 	}
 	if len(s.Attention) > 0 {
 		if err := a.Write(attentionText(a, s.Attention)); err != nil {
+			return err
+		}
+	}
+	if step := s.NextStep; step != nil {
+		text := fmt.Sprintf("\nNext step of the restore: %s\n          %s\n", display.Printable(step.Message), display.Printable(step.Command))
+		if err := a.Write([]byte(text)); err != nil {
 			return err
 		}
 	}
@@ -160,7 +167,7 @@ func firstLook(a *command.App, t v1.Attention) []string {
 		return []string{"system", "resume", "--help"}
 	case "permissions_withheld":
 		return []string{"system", "withheld"}
-	case "objects_orphaned":
+	case "objects_orphaned", "vms_orphaned", "records_lost", "records_refused":
 		return []string{"system", "orphans"}
 	case "frozen":
 		return []string{"system", "freezes"}

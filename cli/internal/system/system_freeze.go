@@ -178,7 +178,7 @@ func systemResume(a *command.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resume", Short: "Leave observe mode and resume reconciliation", Args: a.WantArgs(0, 0, ""),
 		Long: "Leave observe mode and resume reconciliation. HCP enters observe mode automatically when its database goes back in time, for example after a restore. In this mode it changes nothing, so that it does " +
-			"not revert changes made after the backup. Review the differences first with system status, cluster orphans and vm list.",
+			"not revert changes made after the backup. Adopt the newer resources first, with system adopt.",
 		Example: command.Examples(
 			command.Example("Resume after reviewing the differences", "system resume --reason 'compared with the hypervisors'"),
 			command.Example("Skip the confirmation prompt", "system resume --reason 'test restore' --yes")),

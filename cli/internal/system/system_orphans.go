@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,16 +17,22 @@ var orphanListing = command.Listing[v1.ProviderOrphan]{
 	Columns: []command.Column[v1.ProviderOrphan]{
 		{Head: "ID", Keep: true, Cell: func(_ *command.App, o v1.ProviderOrphan) string { return o.ID }},
 		{Head: "KIND", Keep: true, Cell: func(_ *command.App, o v1.ProviderOrphan) string { return o.Kind }},
+		{Head: "NAME", Keep: true, Cell: func(_ *command.App, o v1.ProviderOrphan) string { return o.Name }},
+		{Head: "PROJECT", Keep: true, Cell: func(_ *command.App, o v1.ProviderOrphan) string { return cmp.Or(o.ProjectName, string(o.Project)) }},
+		{Head: "OWNER", Cell: func(_ *command.App, o v1.ProviderOrphan) string { return o.Owner }},
+		{Head: "PART OF", Cell: func(_ *command.App, o v1.ProviderOrphan) string { return o.Parent }},
 		{Head: "PROVIDER", Cell: func(_ *command.App, o v1.ProviderOrphan) string { return o.Provider }},
+		{Head: "OBSTACLE", Keep: true, Cell: func(_ *command.App, o v1.ProviderOrphan) string { return o.Obstacle }},
+		{Head: "CREATED", IsWide: true, Cell: func(a *command.App, o v1.ProviderOrphan) string { return a.When(o.CreatedAt) }},
 	},
 }
 
 func systemOrphans(a *command.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "orphans", Short: "List the providers' objects that the database has no record of", Args: a.WantArgs(0, 0, ""),
-		Long: "List the network and DNS objects and the storage keys that have this installation's mark and no record in the database, " +
-			"as of the last drift scan. The command fails until every provider has been scanned after a restore. " +
-			"The setting provider.remove_orphans removes the orphans.",
+		Use: "orphans", Short: "List what HCP has created and has no record of", Args: a.WantArgs(0, 0, ""),
+		Long: "List what this installation has created and its database has no record of, as after a restore, with the former owners. " +
+			"That covers the records in the recovery log, and the VMs, volumes, networks, DNS zones, buckets, shares and queues " +
+			"at the providers. The command fails while a provider has not been compared.",
 		Example: command.Examples(command.Example("List the orphans", "system orphans"),
 			command.Example("Print only the IDs", "system orphans -o name")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -54,7 +61,7 @@ func showOrphans(a *command.App, list v1.ProviderOrphans) error {
 	}
 	return &failure.Error{
 		Code: hcp.CodeUnavailable, Reason: "not_compared", Try: "hcpctl system status",
-		Message: "the orphans of " + strings.Join(list.Uncompared, ", ") + " are unknown, because no comparison has finished since the restore",
-		Hint:    "a comparison begins once HCP has left observe mode, no freeze covers everything, and the provider is reachable",
+		Message: "the orphans of " + strings.Join(list.Uncompared, ", ") + " are unknown, because no comparison has finished",
+		Hint:    "a provider must be reachable; networks, DNS zones and storage keys are compared once HCP has left observe mode",
 	}
 }

@@ -42,6 +42,11 @@ func (s *Service) Send(ctx context.Context, a *Attempt, cmd hcp.Command) (answer
 	if hcp.IsID(hcp.KindVolume, string(cmd.VM)) && cmd.Job != "" && !IsQuestion(cmd.Verb) {
 		cmd.Shown = s.volumeOfJob(ctx, cmd.Job)
 	}
+	return s.deliver(ctx, a, cmd)
+}
+
+// deliver sends a command to its owner without any check.
+func (s *Service) deliver(ctx context.Context, a *Attempt, cmd hcp.Command) (answer hcp.Answer, err error) {
 	cmd.ID, cmd.Call = hcp.CommandID(s.IDs.New(hcp.KindCommand)), a.Call
 	cmd.Key, cmd.DryRun = a.Key, a.DryRun && !IsQuestion(cmd.Verb)
 	if end, has := clock.EndOf(ctx, s.Clock); has {

@@ -87,7 +87,7 @@ func (w storageWorld) mustAdopt(a buckets.Adoption) hcp.Answer {
 
 func (w storageWorld) expectOrphans(want ...string) {
 	w.t.Helper()
-	got, err := buckets.OrphanBuckets(w.t.Context(), w.Store, backend.Provider{ID: "prov_object-storage"}, 10)
+	got, err := buckets.OrphanBuckets(w.t.Context(), w.Store, backend.Provider{ID: "prov_object-storage"})
 	if err != nil || !slices.Equal(got, want) {
 		w.t.Errorf("the orphans are %v, %v; want %v", got, err, want)
 	}

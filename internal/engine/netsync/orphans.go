@@ -4,28 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/persistence"
 )
-
-// recordOrphans has what the leader last found at the provider whose ID it has.
-const recordOrphans persistence.RecordKind = "provider_orphans"
-
-// Orphan is an object that has this installation's mark, and of which the store has no record.
-type Orphan struct {
-	ID       string `json:"id"`
-	Kind     string `json:"kind"` // It is empty if a later release created the object.
-	Provider string `json:"-"`
-}
-
-// orphanRecord is the body of recordOrphans. A restored store has that of its backup, which says nothing about today.
-type orphanRecord struct {
-	Resumed time.Time `json:"resumed,omitzero"` // Reader.LastResume when the scan began
-	Orphans []Orphan  `json:"orphans,omitempty"`
-}
 
 // storeOrphans lets every node list the orphans. It leaves out those that hold data, which their services list and adopt.
 func (f *follower) storeOrphans(ctx context.Context) error {
@@ -43,27 +27,26 @@ func (f *follower) storeOrphans(ctx context.Context) error {
 		}
 	}
 	slices.Sort(ids)
-	found := orphanRecord{Resumed: f.scannedAfter}
+	found := orphan.Report{Resumed: f.scannedAfter}
 	for _, id := range ids {
 		if from := f.sourceOf(id); !from.HoldsData {
-			found.Orphans = append(found.Orphans, Orphan{ID: id, Kind: from.Kind})
+			found.Objects = append(found.Objects, orphan.Object{ID: id, Kind: from.Kind})
 		}
 	}
-	err := UpdateRecord(ctx, f.Store, recordOrphans, f.provider.ID, func(orphanRecord) orphanRecord { return found })
+	err := found.Store(ctx, f.Store, f.provider.ID)
 	f.areOrphansStored = err == nil
 	return err
 }
 
 // HasOrphans reports whether the last scan of a provider has found any.
 func (r Reader) HasOrphans(ctx context.Context, providerID string) (bool, error) {
-	var recorded orphanRecord
-	_, err := r.ReadRecord(ctx, recordOrphans, providerID, &recorded)
-	return len(recorded.Orphans) > 0, err
+	recorded, err := orphan.LastReport(ctx, r.Store, providerID)
+	return len(recorded.Objects) > 0, err
 }
 
 // ListOrphans returns the orphans of all providers, and the names of the providers whose orphans are unknown because no
 // scan has finished since the store was restored.
-func (s *Syncer) ListOrphans(ctx context.Context) (all []Orphan, uncompared []string, err error) {
+func (s *Syncer) ListOrphans(ctx context.Context) (all []orphan.Object, uncompared []string, err error) {
 	providers, err := backend.List(ctx, s.Store)
 	if err != nil {
 		return nil, nil, err
@@ -80,15 +63,15 @@ func (s *Syncer) ListOrphans(ctx context.Context) (all []Orphan, uncompared []st
 		if !slices.ContainsFunc(s.Models, func(m Model) bool { return m.Service == p.Service }) {
 			continue
 		}
-		var recorded orphanRecord
-		if _, err := (Reader{s.Store}).ReadRecord(ctx, recordOrphans, p.ID, &recorded); err != nil {
+		recorded, err := orphan.LastReport(ctx, s.Store, p.ID)
+		if err != nil {
 			return nil, nil, err
 		}
 		if hcp.Freezes(freezes).Observing() != nil || !recorded.Resumed.Equal(resumed) {
 			uncompared = append(uncompared, p.Name)
 			continue
 		}
-		for _, o := range recorded.Orphans {
+		for _, o := range recorded.Objects {
 			o.Provider = p.Name
 			all = append(all, o)
 		}

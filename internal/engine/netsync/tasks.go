@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/persistence"
@@ -125,6 +126,11 @@ func (f *follower) attempt(ctx context.Context, t *task, freezes hcp.Freezes) ou
 		isAnyFrozen := slices.ContainsFunc(freezes, func(z hcp.Freeze) bool { return z.Scope == hcp.FreezeProject })
 		if from.model.Service != f.model.Service || t.project == "" && (!f.RemoveOrphans || isAnyFrozen || from.HoldsData) {
 			return outcome{isOrphan: true}
+		}
+		if t.project == "" { // A VM that the store does not know may use the object.
+			if vms, err := orphan.ReportedVMs(ctx, f.Store); err != nil || len(vms) > 0 {
+				return outcome{err: err, isOrphan: err == nil}
+			}
 		}
 		if freezes.Of("", t.project, "") != nil {
 			return outcome{isHeld: true}

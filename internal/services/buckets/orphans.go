@@ -128,8 +128,13 @@ func (o Orphans) Adopt(ctx context.Context, a Adoption, r *resource.Request) err
 		Spec
 		Name   string            `json:"name"`
 		Labels map[string]string `json:"labels,omitempty"`
-	}{specOf(found), cmp.Or(a.Name, a.BucketName[:max(strings.LastIndexByte(a.BucketName, '-'), 0)]), a.Labels})
+	}{specOf(found), cmp.Or(a.Name, NameIn(a.BucketName)), a.Labels})
 	return err
+}
+
+// NameIn returns the words of an S3 name, without the ID.
+func NameIn(bucketName string) string {
+	return bucketName[:max(strings.LastIndexByte(bucketName, '-'), 0)]
 }
 
 // specOf returns the settings that a bucket has, with a quota that covers what it holds.

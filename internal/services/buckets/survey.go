@@ -3,15 +3,14 @@ package buckets
 import (
 	"context"
 
-	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// recordOrphanBuckets has the S3 names that the leader last found at a provider, whose ID it has. The system's status
-// reads it, so that it never waits for the provider.
-const recordOrphanBuckets persistence.RecordKind = "orphan_buckets"
+// reportID keeps the report of the buckets apart from that of the provider's keys.
+func reportID(provider backend.Provider) string { return provider.ID + "/buckets" }
 
 func recordOrphans(ctx context.Context, providers *backend.Registry, provider backend.Provider) error {
 	store := providers.Store
@@ -19,22 +18,18 @@ func recordOrphans(ctx context.Context, providers *backend.Registry, provider ba
 	if err != nil {
 		return err
 	}
-	return netsync.UpdateRecord(ctx, store, recordOrphanBuckets, provider.ID, func([]string) []string { return names })
+	var report orphan.Report
+	for _, name := range names {
+		report.Objects = append(report.Objects, orphan.Object{ID: objectstore.BucketID(name), Kind: KindBucket, Name: name})
+	}
+	return report.Store(ctx, store, reportID(provider))
 }
 
-// OrphanBuckets returns the S3 names of up to limit buckets that the leader last found, and that nobody has adopted since.
-func OrphanBuckets(ctx context.Context, store persistence.Store, provider backend.Provider, limit int) (names []string, err error) {
-	var recorded []string
-	if _, err := (netsync.Reader{Store: store}).ReadRecord(ctx, recordOrphanBuckets, provider.ID, &recorded); err != nil {
-		return nil, err
+// OrphanBuckets returns the S3 names of the buckets that the leader last found, and that nobody has adopted since.
+func OrphanBuckets(ctx context.Context, store persistence.Store, provider backend.Provider) (names []string, _ error) {
+	report, err := orphan.LastReport(ctx, store, reportID(provider))
+	for _, o := range report.Objects {
+		names = append(names, o.Name)
 	}
-	for i := 0; i < len(recorded) && len(names) < limit; i++ {
-		isOrphan, err := Orphans{Store: store}.IsOrphan(ctx, recorded[i])
-		if err != nil {
-			return nil, err
-		} else if isOrphan {
-			names = append(names, recorded[i])
-		}
-	}
-	return names, nil
+	return names, err
 }

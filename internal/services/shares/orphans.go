@@ -7,7 +7,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
-	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/shares/filestore"
@@ -16,21 +16,21 @@ import (
 
 const reasonNoOrphan = "not_an_orphan"
 
-// recordOrphans has what the leader last found at the provider whose ID it has.
-const recordOrphans persistence.RecordKind = "orphan_shares"
-
-// Orphan is a volume that the store has no share for. HCP never removes one. Its project is empty while it is unknown.
-type Orphan struct {
-	ID      string        `json:"id"`
-	Project hcp.ProjectID `json:"project"`
+func recordOrphanVolumes(ctx context.Context, providers *backend.Registry, p backend.Provider, s filestore.Storage, names []string) error {
+	found, err := orphansAmong(ctx, providers, p, s, names)
+	if err != nil {
+		return err
+	}
+	return orphan.Report{Objects: found}.Store(ctx, providers.Store, reportID(p))
 }
 
-// recordOrphanVolumes also records those whose owner it could not find out. They come first in the next survey.
-func recordOrphanVolumes(ctx context.Context, providers *backend.Registry, p backend.Provider, s filestore.Storage, names []string) error {
+// orphansAmong also returns those whose owner it could not find out. They come first in the next survey.
+func orphansAmong(ctx context.Context, providers *backend.Registry, p backend.Provider, s filestore.Storage, names []string,
+) ([]orphan.Object, error) {
 	isKnown, knownErr := knownVolumes(ctx, providers.Store)
 	before, err := Orphans(ctx, providers.Store, p)
 	if err := cmp.Or(knownErr, err); err != nil {
-		return err
+		return nil, err
 	}
 	owners := map[string]hcp.ProjectID{}
 	for _, o := range before {
@@ -41,18 +41,18 @@ func recordOrphanVolumes(ctx context.Context, providers *backend.Registry, p bac
 
 	limited, cancel := withShareOfTime(ctx, providers.Clock)
 	defer cancel()
-	var found []Orphan
+	var found []orphan.Object
 	for _, name := range names {
 		owner, err := s.Owner(limited, name)
 		if err != nil {
 			owner = owners[name]
 		}
 		if !filestore.IsLost(err) { // Its delete may have ended since the list.
-			found = append(found, Orphan{name, owner})
+			found = append(found, orphan.Object{ID: name, Kind: KindShare, Project: owner})
 		}
 	}
-	slices.SortFunc(found, func(a, b Orphan) int { return cmp.Compare(a.ID, b.ID) })
-	return netsync.UpdateRecord(ctx, providers.Store, recordOrphans, p.ID, func([]Orphan) []Orphan { return found })
+	slices.SortFunc(found, func(a, b orphan.Object) int { return cmp.Compare(a.ID, b.ID) })
+	return found, nil
 }
 
 func knownVolumes(ctx context.Context, store persistence.Store) (map[string]bool, error) {
@@ -66,13 +66,30 @@ func knownVolumes(ctx context.Context, store persistence.Store) (map[string]bool
 	return isKnown, err
 }
 
-// Orphans returns those that the leader last found, and that nobody has adopted since.
-func Orphans(ctx context.Context, store persistence.Store, provider backend.Provider) (found []Orphan, _ error) {
-	if _, err := (netsync.Reader{Store: store}).ReadRecord(ctx, recordOrphans, provider.ID, &found); err != nil || len(found) == 0 {
+func reportID(provider backend.Provider) string { return provider.ID + "/shares" }
+
+// Orphans returns the volumes that the leader last found without a share, and that nobody has adopted since. HCP never
+// removes one. Its project is empty while it is unknown.
+func Orphans(ctx context.Context, store persistence.Store, provider backend.Provider) ([]orphan.Object, error) {
+	report, err := orphan.LastReport(ctx, store, reportID(provider))
+	if err != nil || len(report.Objects) == 0 {
 		return nil, err
 	}
 	isKnown, err := knownVolumes(ctx, store)
-	return slices.DeleteFunc(found, func(o Orphan) bool { return isKnown[o.ID] }), err
+	return slices.DeleteFunc(report.Objects, func(o orphan.Object) bool { return isKnown[o.ID] }), err
+}
+
+// FindOrphans returns Orphans after a new search.
+func FindOrphans(ctx context.Context, providers *backend.Registry, provider backend.Provider) ([]orphan.Object, error) {
+	storage, err := filestore.Use(ctx, providers)
+	if err != nil {
+		return nil, err
+	}
+	names, err := storage.Volumes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return orphansAmong(ctx, providers, provider, storage, names)
 }
 
 func unknownSnapshots(ctx context.Context, store persistence.Store, storage filestore.Storage, s *Share) ([]string, error) {

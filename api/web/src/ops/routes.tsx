@@ -16,6 +16,7 @@ import { ClusterPage, ClustersPage } from "./clusters";
 import { HostsPage } from "./hosts";
 import { OrgPage, OrgsPage, ProjectPage, ProjectsPage } from "./projects";
 import { ProvidersPage } from "./providers";
+import { OrphansPage } from "./recovery";
 import { StatusPage } from "./status";
 import { UnhealthyPage } from "./unhealthy";
 
@@ -40,6 +41,7 @@ function navOf(workspace: Workspace): NavGroup[] {
         ["Clusters", "/clusters", "ops.cluster.read"],
         ["Hosts", "/hosts", "ops.cluster.read"],
         ["Providers", "/providers", "ops.provider.read"],
+        ["Orphans", "/orphans", "ops.provider.read"],
       ],
     },
     {
@@ -77,6 +79,7 @@ export function OpsRoutes({ me, kinds, hasEnded }: Login): ReactNode {
           <Route path="/ops/clusters/:id" component={ClusterPage} />
           <Route path="/ops/hosts" component={HostsPage} />
           <Route path="/ops/providers" component={ProvidersPage} />
+          <Route path="/ops/orphans" component={OrphansPage} />
           <Route path="/ops/images" component={ImagesPage} />
           <Route path="/ops/flavors" component={FlavorsPage} />
           <Route path="/ops/zones" component={ZonesPage} />

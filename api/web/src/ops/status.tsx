@@ -11,6 +11,7 @@ import { Table, type Column } from "@/ui/table";
 import { Time } from "@/ui/text";
 import { ClusterLink, ClusterState } from "./clusters";
 import { Name } from "./operations";
+import { NextStep } from "./recovery";
 
 /** The faults of a cluster that its reachability does not show. */
 const troubles = ["cluster_degraded", "cluster_unowned", "inventory_stale"];
@@ -57,6 +58,7 @@ export function StatusPage(): ReactNode {
       <Loaded result={result}>
         {(status) => (
           <>
+            {status.next_step && <NextStep step={status.next_step} />}
             {status.attention.map((item, index) => (
               <Notice key={index} tone={item.severity === "critical" ? "bad" : "warn"}>
                 <p className="font-medium">{sentence(item.message)}</p>

@@ -17,6 +17,8 @@ func Area(s *rest.Server) rest.Area {
 		Routes: slices.Concat(backupRoutes(s.Kinds), backupScheduleRoutes(s.Kinds), backupTargetRoutes()),
 		Before: map[string]string{"backups.restore": "graph.get"},
 		Amend:  rest.Limit("", "backup_schedules.update"), // Its selector and retention affect other VMs and their backups.
+		RestoreSteps: []rest.RestoreStep{{Stage: rest.StageBackups, Reason: "backups_unknown", Command: "backup-target import --help",
+			Message: "import the tenants' newer backups from their target"}},
 		Conditions: map[string]rest.ConditionFinder{
 			backups.KindBackup: func(s *rest.Server, ctx context.Context) (rest.Diagnosis, error) {
 				return backups.Diagnoser(ctx, s.Store, s.Clock.Now())

@@ -24,8 +24,10 @@ func Area(s *rest.Server) rest.Area {
 				return explainLost(s, ctx, x, r.ID)
 			},
 		},
-		Conditions:  map[string]rest.ConditionFinder{buckets.KindBucket: findLost},
-		KeepsAccess: []string{buckets.KindKey},
-		Checks:      []rest.Check{{Rank: rest.RankProvider, Find: orphanBucketTrouble}, {Rank: rest.RankProvider, Find: lostBucketTrouble}},
+		Conditions:   map[string]rest.ConditionFinder{buckets.KindBucket: findLost},
+		Orphans:      []rest.OrphanSource{orphanSource()},
+		RestoreSteps: []rest.RestoreStep{rest.AdoptionStep("buckets_orphaned", "buckets")},
+		KeepsAccess:  []string{buckets.KindKey},
+		Checks:       []rest.Check{{Rank: rest.RankProvider, Find: orphanBucketTrouble}, {Rank: rest.RankProvider, Find: lostBucketTrouble}},
 	}
 }

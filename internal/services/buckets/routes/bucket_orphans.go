@@ -8,6 +8,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/rest/kinds"
@@ -27,6 +28,26 @@ func bucketOrphanRoutes(k kinds.Collection) []rest.Route {
 
 func orphanBuckets(s *rest.Server) bucketkinds.Orphans {
 	return bucketkinds.Orphans{Store: s.Store, Providers: s.Backends}
+}
+
+func orphanSource() rest.OrphanSource {
+	return rest.OrphanSource{
+		List: rest.AtProvider(objectstore.Service, ownOrphans),
+		Adopt: func(o orphan.Object, as rest.Adoption) rest.Delegation {
+			return rest.Delegation{Route: "ops.buckets.adopt", Body: v1.AdoptBucket{BucketName: o.Ref.ID, Project: as.Project, Name: as.Name}}
+		},
+	}
+}
+
+func ownOrphans(s *rest.Server, ctx context.Context, _ backend.Provider) (own []orphan.Object, _ error) {
+	found, err := orphanBuckets(s).List(ctx)
+	for _, f := range found {
+		if !f.IsForeign {
+			own = append(own, orphan.Object{ID: objectstore.BucketID(f.Name), Kind: bucketkinds.KindBucket, Name: bucketkinds.NameIn(f.Name),
+				Project: f.Project, Ref: hcp.ProviderRef{ID: f.Name}})
+		}
+	}
+	return own, err
 }
 
 func listOrphanBuckets(s *rest.Server, c *rest.Call) (rest.Answer, error) {
@@ -73,7 +94,7 @@ func orphanBucketTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, e
 	} else if err != nil {
 		return nil, err
 	}
-	names, err := bucketkinds.OrphanBuckets(ctx, s.Store, provider, rest.MostLooks)
+	names, err := bucketkinds.OrphanBuckets(ctx, s.Store, provider)
 	if len(names) == 0 {
 		return nil, err
 	}

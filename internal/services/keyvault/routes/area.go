@@ -24,6 +24,8 @@ func Area(server *rest.Server) rest.Area {
 		Routes:     slices.Concat(s.keyRoutes(), s.secretRoutes(), s.restoreRoutes()),
 		Explain:    map[string]rest.Explainer{keyvault.KindKey: s.explainKey},
 		Conditions: map[string]rest.ConditionFinder{keyvault.KindKey: findForKeys, keyvault.KindSecret: findRestored},
-		Checks:     []rest.Check{{Find: unreviewedRestore}, {Find: overdueRotations}},
+		RestoreSteps: []rest.RestoreStep{{Stage: rest.StageKeys, Reason: "keys_restored", Command: "key restored",
+			Message: "review the tenants' keys and secrets, and run hcpctl key acknowledge-restore"}},
+		Checks: []rest.Check{{Find: unreviewedRestore}, {Find: overdueRotations}},
 	}
 }

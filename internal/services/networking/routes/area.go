@@ -25,7 +25,7 @@ func Area(server *rest.Server) rest.Area {
 		Syncer: kind.Instance[*netsync.Syncer](server.Services)}
 	waits := func(r *rest.Route) { r.WaitsForProvider = true }
 	return rest.Area{
-		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(), s.orphanRoutes(),
+		Routes: slices.Concat(s.networkRoutes(), s.providerRoutes(), s.ipPoolRoutes(), s.vlanRoutes(), withheldRoutes(),
 			s.effectiveRuleRoutes(), s.traceRoutes()),
 		Before: map[string]string{"networks.list": "bulk.create", "ops.providers.list": "ops.hosts.drain"},
 		Amend: map[string]func(*rest.Route){
@@ -46,6 +46,8 @@ func Area(server *rest.Server) rest.Area {
 		PortConditions: func(ctx context.Context) (map[string]hcp.Condition, error) {
 			return netsync.Diagnose(ctx, s.Store, networking.KindSubnet) // The provider of subnets also has the ports.
 		},
+		Orphans:      []rest.OrphanSource{{List: s.listOrphans}},
+		RestoreSteps: s.restoreSteps(),
 		Checks: []rest.Check{
 			{Rank: rest.RankProvider, Find: firewallTrouble},
 			{Rank: rest.RankProvider, Find: providerTrouble},

@@ -6,28 +6,32 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/rest"
 )
 
-func (s *handlers) orphanRoutes() []rest.Route {
-	return []rest.Route{rest.OpsRoute("ops.system.orphans", "GET", "/system/orphans", auth.ProviderRead, "system orphans",
-		"List the network and DNS objects and the storage keys that the database has no record of",
-		nil, v1.ProviderOrphans{}, s.listOrphans)}
+// listOrphans returns the result of the last drift scans, which cover the DNS and the storage keys too.
+func (s *handlers) listOrphans(_ *rest.Server, c *rest.Call) (scan orphan.Scan, err error) {
+	scan.Objects, scan.Uncompared, err = s.Syncer.ListOrphans(c.Ctx)
+	for i := range scan.Objects {
+		scan.Objects[i].Remedy = "have its owner create it again, and remove it with provider.remove_orphans once nothing uses it"
+	}
+	return scan, err
 }
 
-func (s *handlers) listOrphans(_ *rest.Server, c *rest.Call) (rest.Answer, error) {
-	found, uncompared, err := s.Syncer.ListOrphans(c.Ctx)
-	if err != nil {
-		return rest.Answer{}, err
+func (s *handlers) restoreSteps() []rest.RestoreStep {
+	isComparing := func(_ *rest.Server, ctx context.Context) (bool, error) {
+		_, uncompared, err := s.Syncer.ListOrphans(ctx)
+		return len(uncompared) > 0, err
 	}
-	list := v1.ProviderOrphans{Items: []v1.ProviderOrphan{}, Uncompared: rest.EmptyIfNil(uncompared)}
-	for _, o := range found {
-		list.Items = append(list.Items, v1.ProviderOrphan(o))
+	return []rest.RestoreStep{
+		{Stage: rest.StageComparison, Reason: "provider_not_compared", IsDue: isComparing, Command: "system status",
+			Message: "wait until HCP has compared its database with the providers"},
+		{Stage: rest.StageCleanup, Reason: "objects_orphaned", Command: "system orphans",
+			Message: "remove the orphaned networks, DNS zones and storage keys with provider.remove_orphans"},
 	}
-	return rest.OK(list)
 }
 
 // comparedWithin is how long the first comparison after a restore may take before the status reports it.

@@ -42,6 +42,7 @@ func Area(server *rest.Server) rest.Area {
 		}
 		return area
 	}
+	area.Orphans, area.RestoreSteps = []rest.OrphanSource{s.orphanSource()}, restoreSteps()
 	area.Explain = map[string]rest.Explainer{servicebus.KindQueue: s.explain, servicebus.KindSubscription: s.explain}
 	area.Conditions = map[string]rest.ConditionFinder{
 		servicebus.KindQueue:        s.conditions,

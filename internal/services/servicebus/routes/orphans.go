@@ -6,8 +6,10 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/rest/kinds"
+	"github.com/lotuscloud/hcp/internal/services/servicebus"
 	"github.com/lotuscloud/hcp/internal/services/servicebus/messages"
 )
 
@@ -17,6 +19,34 @@ func (s handlers) orphanRoutes(queues kinds.Collection) []rest.Route {
 			"List the queues with messages that the database has no record of", nil, v1.Page[v1.OrphanQueue]{}, rest.Bound(s.orphans)),
 		rest.OpsRoute("ops.queues.adopt", "POST", "/queues/adopt", auth.QueueAdopt, "queue adopt",
 			"Create a queue that has the messages of an orphan", v1.AdoptQueue{}, queues.Bodies().View(), rest.Bound(s.adopt)),
+	}
+}
+
+func (s handlers) orphanSource() rest.OrphanSource {
+	return rest.OrphanSource{
+		List: func(_ *rest.Server, c *rest.Call) (scan orphan.Scan, _ error) {
+			const provider = "service-bus"
+			found, err := s.broker.Orphans(c.Ctx)
+			if err != nil {
+				scan.Uncompared = []string{provider}
+			}
+			for _, q := range found {
+				scan.Objects = append(scan.Objects,
+					orphan.Object{ID: q.ID, Kind: servicebus.KindQueue, Name: q.Name, Project: q.Project, Provider: provider})
+			}
+			return scan, nil
+		},
+		Adopt: func(o orphan.Object, as rest.Adoption) rest.Delegation {
+			return rest.Delegation{Route: "ops.queues.adopt", Body: v1.AdoptQueue{ID: o.ID, Project: as.Project, Name: as.Name}}
+		},
+	}
+}
+
+func restoreSteps() []rest.RestoreStep {
+	return []rest.RestoreStep{
+		rest.AdoptionStep("queues_orphaned", "queues"),
+		{Stage: rest.StageOwners, Reason: "webhooks_withheld", Command: "topic-subscription confirm --help",
+			Message: "have the owners of the restored webhooks check and confirm them"},
 	}
 }
 
@@ -35,21 +65,21 @@ func (s handlers) adopt(c *rest.Call) (rest.Answer, error) {
 	if err := c.Decode(&in); err != nil {
 		return rest.Answer{}, err
 	}
-	orphan, err := s.broker.FindOrphan(c.Ctx, in.ID)
+	found, err := s.broker.FindOrphan(c.Ctx, in.ID)
 	if err != nil {
 		return rest.Answer{}, err
 	}
 	attempt := c.Attempt()
-	if attempt.In, err = rest.FindTenant(c, cmp.Or(in.Project, string(orphan.Project)), "/project"); err != nil {
+	if attempt.In, err = rest.FindTenant(c, cmp.Or(in.Project, string(found.Project)), "/project"); err != nil {
 		return rest.Answer{}, err
 	}
-	if err := s.broker.Adopt(c.Ctx, orphan, in, attempt.In.ID, &attempt.Request); err != nil {
+	if err := s.broker.Adopt(c.Ctx, found, in, attempt.In.ID, &attempt.Request); err != nil {
 		return rest.Answer{}, err
 	}
 	a, err := s.Admission.Admit(c.Ctx, attempt)
 	a = c.NoteOutcome(attempt, a)
 	if err != nil {
-		if id := attempt.ID; id != orphan.ID && !attempt.DryRun {
+		if id := attempt.ID; id != found.ID && !attempt.DryRun {
 			e := *hcp.AsError(err)
 			e.Message += "; the orphan now has the ID " + id
 			err = &e

@@ -16,6 +16,8 @@ import (
 // Area returns what the service adds to the API.
 func Area(s *rest.Server) rest.Area {
 	area := rest.Area{Checks: []rest.Check{{Find: trouble}}, Conditions: map[string]rest.ConditionFinder{}}
+	area.RestoreSteps = []rest.RestoreStep{{Stage: rest.StageOwners, Reason: reasonWithheld, Command: "system unhealthy",
+		Message: "have the owners of the resources with settings_withheld check their settings, and run reapply"}}
 	for _, k := range s.Kinds {
 		if isArchive := len(k.CopyOf) > 0 && k.HasParts(); isArchive {
 			area.Conditions[k.Name] = findForArchives

@@ -18,10 +18,13 @@ import (
 // firstBackupWithin is how long a managed resource may go without any backup before the operator is told.
 const firstBackupWithin = time.Hour
 
+const reasonWithheld = "managed_settings_withheld"
+
 // managedTrouble reports the managed resources that do not serve or are not backed up. Their members may all look healthy.
 func managedTrouble(s *rest.Server, ctx context.Context) (found []v1.Attention, _ error) {
 	down := v1.Attention{Reason: "managed_resources_failing", Message: "not serving, or taking no writes"}
 	unsaved := v1.Attention{Reason: "managed_backups_failing", Message: "not being backed up"}
+	ahead := v1.Attention{Reason: reasonWithheld, Message: "waiting for the settings of a restored database to be reapplied"}
 	kinds, err := servicevms.KindsInUse(ctx, s.Store, s.Kinds)
 	if err != nil {
 		return nil, err
@@ -30,6 +33,7 @@ func managedTrouble(s *rest.Server, ctx context.Context) (found []v1.Attention, 
 		err := kind.Each(ctx, s.Store, persistence.ResourceFilter{AllProjects: true, Kind: k.Name}, func(r resource.Resource) error {
 			if r.AcceptsReferences() {
 				count(&down, r, stopsService)
+				count(&ahead, r, func(c hcp.Condition) bool { return c.Type == "settings_withheld" })
 				count(&unsaved, r, func(c hcp.Condition) bool { return stopsBackups(c, s.Clock.Now()) })
 			}
 			return nil
@@ -38,7 +42,7 @@ func managedTrouble(s *rest.Server, ctx context.Context) (found []v1.Attention, 
 			return nil, err
 		}
 	}
-	for _, a := range []v1.Attention{down, unsaved} {
+	for _, a := range []v1.Attention{down, unsaved, ahead} {
 		if a.Count > 0 {
 			a.Severity, a.Hint = v1.HealthWarning, "list them with hcpctl system unhealthy"
 			a.Message = fmt.Sprintf("%s %s", rest.Several(a.Count, "managed resource is", "managed resources are"), a.Message)

@@ -1,4 +1,4 @@
-// Package routes adds orphaned shares to the system status.
+// Package routes reports orphaned shares.
 package routes
 
 import (
@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/shares"
@@ -17,7 +18,21 @@ import (
 
 // Area returns what the service adds to the API.
 func Area(*rest.Server) rest.Area {
-	return rest.Area{Checks: []rest.Check{{Rank: rest.RankProvider, Find: orphanTrouble}}}
+	return rest.Area{
+		Checks:       []rest.Check{{Rank: rest.RankProvider, Find: orphanTrouble}},
+		Orphans:      []rest.OrphanSource{{List: rest.AtProvider(filestore.Service, listOrphans)}},
+		RestoreSteps: []rest.RestoreStep{rest.AdoptionStep("shares_orphaned", "shares")},
+	}
+}
+
+const adoptHint = "in its project with hcpctl share create NAME --adopt ID --subnet SUBNET --size-gib SIZE"
+
+func listOrphans(s *rest.Server, ctx context.Context, provider backend.Provider) ([]orphan.Object, error) {
+	found, err := shares.FindOrphans(ctx, s.Backends, provider)
+	for i := range found {
+		found[i].Remedy = "adopt it " + adoptHint
+	}
+	return found, err
 }
 
 func orphanTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) {
@@ -40,6 +55,6 @@ func orphanTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error) 
 		Severity: v1.HealthWarning, Reason: "shares_orphaned", Subject: provider.Name, Count: len(orphans),
 		Message: fmt.Sprintf("provider %s has %s that the database has no record of: %s",
 			provider.Name, rest.Several(len(orphans), "share", "shares"), strings.Join(named, ", ")),
-		Hint: "adopt each in its project with hcpctl share create NAME --adopt ID --subnet SUBNET --size-gib SIZE",
+		Hint: "adopt them with hcpctl system adopt, or else each " + adoptHint,
 	}}, err
 }

@@ -27,6 +27,8 @@ func Area(*rest.Server) rest.Area {
 		Conditions:   map[string]rest.ConditionFinder{volumes.KindVolume: findConditions, volumes.KindSnapshot: findConditions},
 		JobAnswers:   []any{v1.AcceptedVolume{}},
 		CheckCluster: orphanVolumeTrouble,
+		Orphans:      []rest.OrphanSource{orphanSource()},
+		RestoreSteps: []rest.RestoreStep{rest.AdoptionStep("orphan_volumes", "volumes")},
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
@@ -20,6 +21,25 @@ func adoptVolumeRoute() rest.Route {
 		"Adopt a volume that HCP has no record of into a project", v1.AdoptVolume{}, v1.AdoptedVolume{}, adoptVolume)
 	r.Audit, r.WaitsForProvider = rest.AuditActor, true
 	return r
+}
+
+func orphanSource() rest.OrphanSource {
+	return rest.OrphanSource{
+		List: rest.InEachCluster(hcp.VerbClusterOrphanVolumes, reportedVolumes),
+		Adopt: func(o orphan.Object, as rest.Adoption) rest.Delegation {
+			return rest.Delegation{Route: "ops.clusters.adopt_volume", Params: map[string]string{"cluster": string(o.Cluster)},
+				Body: v1.AdoptVolume{Volume: o.ID, Project: as.Project, Name: cmp.Or(as.Name, "adopted-"+o.ID[len(o.ID)-8:]), Zone: as.Zone}}
+		},
+	}
+}
+
+func reportedVolumes(_ *rest.Server, _ *rest.Call, list hcp.OrphanVolumes) (found []orphan.Object, isComplete bool, _ error) {
+	for _, v := range list.Items {
+		if !v.IsReleased() {
+			found = append(found, orphan.Object{ID: string(v.ID), Kind: volumes.KindVolume})
+		}
+	}
+	return found, len(list.Unread) == 0, nil
 }
 
 // orphanVolumes has the cluster's owner search its storage, which also updates the system status.
@@ -79,23 +99,23 @@ func adoptVolume(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if !slices.ContainsFunc(zone.Members, func(m hcp.ZoneCluster) bool { return m.Cluster == cl.ID }) {
 		return rest.Answer{}, rest.BadField("/zone", "cluster_not_in_zone", "the cluster is not in this zone")
 	}
-	orphan, err := orphanVolume(s, c, cl.ID, hcp.VolumeID(in.Volume))
+	found, err := orphanVolume(s, c, cl.ID, hcp.VolumeID(in.Volume))
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	if orphan.IsKeyLost {
-		return rest.Answer{}, hcp.KeyMissing(orphan.Key).WithHint("hcpctl backup-target import brings back its passphrase " +
+	if found.IsKeyLost {
+		return rest.Answer{}, hcp.KeyMissing(found.Key).WithHint("hcpctl backup-target import brings back its passphrase " +
 			"if it has a backup; otherwise copy its data in the guest if a running VM has it, or use a newer backup of HCP's database")
-	} else if orphan.Key != "" {
-		if err := volumes.CheckKeyExists(c.Ctx, s.Store, project.ID, orphan.Key); err != nil {
+	} else if found.Key != "" {
+		if err := volumes.CheckKeyExists(c.Ctx, s.Store, project.ID, found.Key); err != nil {
 			return rest.Answer{}, err
 		}
 	}
 	meta := resource.Meta{Name: name, Org: project.Org, Project: project.ID, Owner: cmp.Or(in.Owner, c.Identity.Subject), CreatedAt: c.Now()}
-	r := volumes.Adopted(meta, orphan, cl.ID, zone)
+	r := volumes.Adopted(meta, found, cl.ID, zone)
 	attempt := c.Attempt()
 	attempt.In, attempt.Org, attempt.Project, attempt.LRN = project, project.Org, project.ID, r.LRN()
-	a, err := s.Admission.AdoptVolume(c.Ctx, attempt, orphan, r)
+	a, err := s.Admission.AdoptVolume(c.Ctx, attempt, found, r)
 	if a = c.NoteOutcome(attempt, a); err != nil {
 		return rest.Answer{}, err
 	}

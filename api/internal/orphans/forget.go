@@ -1,0 +1,60 @@
+package orphans
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/recovery"
+	"github.com/lotuscloud/hcp/internal/rest"
+	"github.com/lotuscloud/hcp/persistence"
+)
+
+// forgetOrphans refuses the record of anything that may still exist, because that record keeps its addresses reserved.
+func forgetOrphans(s *rest.Server, c *rest.Call) (rest.Answer, error) {
+	var in v1.ForgetOrphans
+	if err := c.Decode(&in); err != nil {
+		return rest.Answer{}, err
+	}
+	if err := c.Because(&in.Reason); err != nil {
+		return rest.Answer{}, err
+	}
+	v, err := takeSurvey(s, c)
+	if err == nil {
+		err = v.checkNamed(in.IDs)
+	}
+	if err != nil {
+		return rest.Answer{}, err
+	}
+	if len(v.uncompared) > 0 {
+		return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "not_compared", "the orphans of %s are unknown", strings.Join(v.uncompared, ", ")).
+			WithHint("repeat the request once hcpctl system orphans succeeds")
+	}
+	parents := map[string]string{}
+	for _, o := range v.all {
+		parents[o.ID] = o.Parent
+	}
+	var discard persistence.Commit
+	out := v1.Page[v1.ProviderOrphan]{Items: []v1.ProviderOrphan{}}
+	for _, o := range v.all {
+		if !isOrBelongsTo(o.ID, in.IDs, parents) {
+			continue
+		}
+		if o.Found != nil {
+			return rest.Answer{}, hcp.Errorf(hcp.CodeConflict, "still_exists", "%s still has %s", o.Found.Provider, o.ID).
+				WithHint("adopt it and delete it, or delete it at the provider")
+		}
+		if err := recovery.Discard(c.Ctx, s.Store, *o.Lost, &discard); err != nil {
+			return rest.Answer{}, err
+		}
+		out.Items = append(out.Items, v.view(o))
+	}
+	return s.Commit(c, rest.Change{Records: discard.Records, Addresses: discard.Addresses, Secrets: discard.Secrets,
+		Subject: hcp.LRNOf("system", "orphans"), Status: http.StatusOK, Body: out})
+}
+
+func isOrBelongsTo(id string, named []string, parents map[string]string) bool {
+	return id != "" && (slices.Contains(named, id) || isOrBelongsTo(parents[id], named, parents))
+}
