@@ -13,6 +13,12 @@ type Claims interface {
 	ClaimHolder(ctx context.Context, c resource.Claim, claimant string) (string, error)
 }
 
+// HeldClaims replaces the claims of a resource that a restore has lost. Inserting its row with claims replaces them again.
+type HeldClaims struct {
+	Holder string
+	Claims []resource.Claim // empty: release
+}
+
 // ClaimsOf returns the Claims of a store, or an error if the store was implemented before that interface existed.
 func ClaimsOf(s Store) (Claims, error) {
 	if c, has := s.(Claims); has {

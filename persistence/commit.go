@@ -82,6 +82,9 @@ type Commit struct {
 	DropObserved []hcp.VMID // observed rows that end with this turn
 	RebuildEdges []hcp.VMID // VMs whose edges are derived from their rows again; see EdgeIndex
 
+	// HeldClaims are claims of resources that have no row. They are not checked against those of others.
+	HeldClaims []HeldClaims
+
 	// Loans are the independent volumes that the VM of this commit borrows or returns.
 	Loans []Loan
 	// Spawn inserts a resource together with this commit of a VM. Its Holds and Claims must be in this commit.

@@ -19,7 +19,7 @@ import (
 )
 
 // startRevocations replays the revocation journal if the store was restored, and sends all later commits through it.
-// It must run before anything else gets p.store.
+// It must run before anything gets p.store that can revoke access.
 func (p *plane) startRevocations(ctx context.Context) (stop func(), _ error) {
 	key, err := auth.NotesKey(ctx, p.store, p.sealer)
 	if err != nil {
@@ -37,7 +37,7 @@ func (p *plane) startRevocations(ctx context.Context) (stop func(), _ error) {
 		Log:         p.log,
 		IsStoreOnly: isStoreOnly,
 	})
-	if err := p.startPatiently(ctx, journal); err != nil {
+	if err := p.startPatiently(ctx, journal.Start); err != nil {
 		return nil, err
 	}
 	every := 5 * time.Second
@@ -65,12 +65,12 @@ func (p *plane) startRevocations(ctx context.Context) (stop func(), _ error) {
 }
 
 // startPatiently tries again while the store is slow or away, as keep does.
-func (p *plane) startPatiently(ctx context.Context, journal *revocation.Journal) error {
+func (p *plane) startPatiently(ctx context.Context, start func(context.Context) error) error {
 	until := p.clock.Now().Add(patience)
 	ticks, stop := p.clock.NewTicker(300 * time.Millisecond)
 	defer stop()
 	for {
-		err := journal.Start(ctx)
+		err := start(ctx)
 		if !revocation.IsPassing(err) || p.clock.Now().After(until) {
 			return err
 		}

@@ -34,6 +34,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/events/eventbus"
 	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
@@ -84,6 +85,7 @@ type plane struct {
 	// keptImages are the image files of this node.
 	keptImages *files.Keeper
 	selfBackup *selfbackup.Keeper
+	recovery   *recovery.Log
 
 	apiURL, adminURL string
 	simURL           string         // of --dev
@@ -169,11 +171,14 @@ func (p *plane) serve(ctx context.Context, cfg config.Config, stdout, stderr io.
 		return err
 	}
 	undo = append(undo, func() { _ = p.store.Close() })
+	if err := p.importRecoveryLog(ctx); err != nil {
+		return err
+	}
 	stopRevocations, err := p.startRevocations(ctx)
 	if err != nil {
 		return err
 	}
-	undo = append(undo, stopRevocations)
+	undo = append(undo, stopRevocations, p.startRecoveryLog(ctx))
 	if err := p.defaultSelfService(ctx); err != nil {
 		return err
 	}

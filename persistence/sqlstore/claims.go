@@ -45,6 +45,19 @@ func (g *Group) replaceClaims(ctx context.Context, holder string, old, claims []
 	if slices.Equal(old, claims) {
 		return nil
 	}
+	return g.putClaims(ctx, holder, claims)
+}
+
+func (g *Group) writeHeldClaims(ctx context.Context, p *Prepared, _ *plan) error {
+	for _, held := range p.HeldClaims {
+		if err := g.putClaims(ctx, held.Holder, held.Claims); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *Group) putClaims(ctx context.Context, holder string, claims []resource.Claim) error {
 	err := g.put(ctx, nil, `delete from claims where holder = $1`, holder)
 	for _, c := range claims {
 		if err == nil {

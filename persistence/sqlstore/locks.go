@@ -50,6 +50,12 @@ func (p *Prepared) Locks() Locks {
 			key("claim", c.Scope)
 		}
 	}
+	for _, held := range p.HeldClaims {
+		key("record", string(persistence.RecordResource), held.Holder)
+		for _, c := range held.Claims {
+			key("claim", c.Scope)
+		}
+	}
 	if p.Parent != nil && p.Parent.Resource != "" {
 		l.Shared = append(l.Shared, lockKey("record", string(persistence.RecordResource), p.Parent.Resource))
 	}

@@ -14,7 +14,7 @@ func (g *Group) write(ctx context.Context, p *Prepared, pl *plan) error {
 	for _, step := range []func(context.Context, *Prepared, *plan) error{
 		g.writeHead, g.writeLabels, g.writeVMEdges, g.writeJobs, g.writeEvents, g.writeBooks, g.writeGroups, g.writeAddresses, g.writeKey, g.writeKeyRefusal,
 		g.writeAudit, g.writeOpen, g.writeHits, g.writeRecords, g.writeSecrets, g.dropObserved, g.rebuildEdges, g.writeUsage,
-		g.purgeUsage, g.writeGPUs, g.writeDeliveries, g.writeVolumeLocations,
+		g.purgeUsage, g.writeGPUs, g.writeDeliveries, g.writeVolumeLocations, g.writeHeldClaims,
 	} {
 		if err := step(ctx, p, pl); err != nil {
 			return err

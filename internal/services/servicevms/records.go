@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -98,6 +99,11 @@ func (r roster) seatOf(name string) seat {
 func memberID(group, member string) string { return group + "/" + member }
 
 func secretName(kind persistence.RecordKind, id string) string { return string(kind) + "/" + id }
+
+// Attachment declares what the recovery log keeps of a group, so that its members are accepted again after an adoption.
+func Attachment() recovery.Attachment {
+	return recovery.Attachment{Kind: recordGroup, Children: recordMember, SecretName: secretName}
+}
 
 // read returns the version 0 if there is no such record.
 func read[T any](ctx context.Context, store persistence.Store, kind persistence.RecordKind, id string) (value T, version int64, _ error) {
