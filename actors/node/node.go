@@ -68,6 +68,8 @@ type Deps struct {
 	Children resource.Submitter
 	// Syncer programs the network and DNS providers. Only resources and VMs that use those need it.
 	Syncer resource.Syncer
+	// HoldOrphans is as in provider.Deps.
+	HoldOrphans provider.HoldOrphansFunc
 	// ApplyFirewall is needed only by VMs with hcp.VM.HasFirewall.
 	ApplyFirewall drivers.ApplyFirewall
 	// Keyring is needed only by encrypted volumes.
@@ -154,7 +156,7 @@ func Start(deps Deps) (*Node, error) {
 		Log: deps.Log, Policy: deps.Cluster, Published: n.publisher.wake, Settled: n.settled, Freezes: n.Freezes,
 		Called: deps.Observer.ProviderCalled, Swept: deps.Observer.Swept, Activated: deps.Observer.Activated, Figures: n.show,
 		Restart: n.restart, Installation: deps.Installation, Metrics: deps.Metrics, ReconcileMove: n.reconcileMove,
-		Attachments: n.attachments, ApplyFirewall: deps.ApplyFirewall, Keyring: deps.Keyring,
+		Attachments: n.attachments, ApplyFirewall: deps.ApplyFirewall, Keyring: deps.Keyring, HoldOrphans: deps.HoldOrphans,
 	}
 	vmDeps.OpenRemote = func(ctx context.Context, id hcp.ClusterID) (provider.Session, error) {
 		return provider.OpenRemote(ctx, clusterDeps, id)

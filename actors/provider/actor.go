@@ -120,6 +120,8 @@ type Deps struct {
 	// Copier and Backups are needed only to back up and restore detached volumes.
 	Copier  Copier
 	Backups *backuptarget.Vault
+	// HoldOrphans is called with every inventory. It may be nil.
+	HoldOrphans HoldOrphansFunc
 	// ApplyFirewall is needed only by VMs with hcp.VM.HasFirewall.
 	ApplyFirewall drivers.ApplyFirewall
 	// Keyring is needed only by encrypted volumes.

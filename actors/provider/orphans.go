@@ -8,6 +8,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/drivers"
+	"github.com/lotuscloud/hcp/internal/platform/faultlog"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -31,6 +32,24 @@ func (a *Actor) orphans(m Ask) {
 		}
 		answerWith(m, list)
 	})
+}
+
+// HoldOrphansFunc keeps the addresses of this installation's machines without a record from being allocated. isWhole is
+// false if a host was not reached, so that there may be more.
+type HoldOrphansFunc func(ctx context.Context, cluster hcp.ClusterID, orphans []drivers.Observation, isWhole bool) error
+
+func (a *Actor) holdOrphans(ctx context.Context, s *sweep) {
+	if a.deps.HoldOrphans == nil {
+		return
+	}
+	var orphans []drivers.Observation
+	inst := a.installation()
+	for _, o := range s.seen {
+		if _, isKnown := s.known[o.VM]; !isKnown && hcp.IsID(hcp.KindVM, string(o.VM)) && inst.MayOwn(o.VM, o.Installation) {
+			orphans = append(orphans, o)
+		}
+	}
+	faultlog.Warn(a.log, a.deps.HoldOrphans(ctx, a.id, orphans, len(s.unreached) == 0), "failed to reserve the IP addresses of orphans")
 }
 
 // survey answers with what a probe finds now; the next regular one keeps it.

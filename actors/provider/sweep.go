@@ -116,6 +116,7 @@ func (a *Actor) compare(s *sweep, d drivers.Driver, info *hcp.ClusterInfo) (err 
 	if err != nil {
 		return err
 	}
+	a.holdOrphans(ctx, s)
 	confirm(ctx, d, s, a.id)
 	s.drift = driftOf(s.known)
 	return nil

@@ -71,6 +71,9 @@ func (b *backups) replaceStore(from located, stage backup.Stage) (m backup.Manif
 			return m, "", err
 		}
 	}
+	if from.fetched != "" {
+		notes += b.restoreRecoveryLog(from.copy)
+	}
 	aside, err := stage.Swap(b.ctx, b.clock.Now())
 	if aside != "" {
 		notes += "The previous database was saved in " + aside + ".\n"

@@ -79,3 +79,17 @@ func (p *plane) checkRoom() error {
 	}
 	return err
 }
+
+// restoreRecoveryLog adds the target's recovery log to this node's, and says what it has done. No failure stops the restore,
+// because the control plane matters more.
+func (b *backups) restoreRecoveryLog(from selfbackup.Copy) (note string) {
+	fetched, err := from.FetchRecoveryLog(b.ctx, b.recoveryDir())
+	switch err = errors.Join(err, b.handOver(b.recoveryDir())); {
+	case err != nil:
+		return "Warning: the target's recovery log was not fetched completely, so HCP may not know all that is newer than the\n" +
+			"backup: " + err.Error() + "\n"
+	case fetched == 0:
+		return "The target has no recovery log.\n"
+	}
+	return "The recovery log was fetched.\n"
+}

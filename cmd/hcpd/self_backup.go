@@ -43,6 +43,7 @@ func (p *plane) startSelfBackup() (stop func()) {
 		Clock:        p.clock,
 		Log:          p.log,
 		JournalDir:   p.journalDir(),
+		Recovery:     p.recovery,
 		OpenImage:    p.keptImages.OpenFile,
 		FreeSpace:    selfbackup.FreeSpace,
 		Write: func(ctx context.Context, file, scratch string, withAnnexes bool) error {

@@ -44,6 +44,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/backups/selfbackup"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/transport"
@@ -353,7 +354,7 @@ func (p *plane) startNode() (err error) {
 		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Syncer: p.syncer, Metrics: p.vmMetrics.Local,
 		Services: p.services.Shared, Backups: kind.Instance[*backuptarget.Vault](p.services.Shared),
 		OldestUnread: p.services.OldestUnread, ApplyFirewall: p.services.ApplyFirewall, MaxIdle: p.cfg.MaxIdleActors,
-		Keyring: p.services.Keyring,
+		Keyring: p.services.Keyring, HoldOrphans: networking.Orphans{Store: p.store}.HoldMachines,
 	})
 	return err
 }

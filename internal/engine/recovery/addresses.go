@@ -16,25 +16,23 @@ func changesOf(holder string, addresses []resource.Address, release bool) (chang
 	return changes
 }
 
-// reserve takes the addresses that it can, and returns those that another holder has or that are outside their pool.
-func reserve(ctx context.Context, store persistence.Store, addresses []persistence.AddressChange) (refused []persistence.AddressChange, _ error) {
+// reserve takes the addresses, except for those that another holder has or that are outside their pool.
+func reserve(ctx context.Context, store persistence.Store, addresses []persistence.AddressChange) error {
 	if len(addresses) == 0 {
-		return nil, nil
+		return nil
 	}
 	if len(addresses) <= 4*commitSize {
 		err := store.Commit(ctx, persistence.Commit{Addresses: addresses})
 		if !isRefused(err, persistence.RefusedAddress) {
-			return nil, err
+			return err
 		} else if len(addresses) == 1 {
-			return addresses, nil
+			return nil
 		}
 	}
-	first, err := reserve(ctx, store, addresses[:len(addresses)/2])
-	if err != nil {
-		return nil, err
+	if err := reserve(ctx, store, addresses[:len(addresses)/2]); err != nil {
+		return err
 	}
-	second, err := reserve(ctx, store, addresses[len(addresses)/2:])
-	return slices.Concat(first, second), err
+	return reserve(ctx, store, addresses[len(addresses)/2:])
 }
 
 func (l *Log) noteContested(ctx context.Context, lost Lost) error {
@@ -70,7 +68,7 @@ func (l *Log) reserveContested(ctx context.Context) error {
 	return nil
 }
 
-// recordHold has a hold under the ID for which its addresses are reserved.
+// recordHold has a hold.
 const recordHold persistence.RecordKind = "address_hold"
 
 // hold is a reservation of addresses that neither a row nor a lost record lists.
@@ -79,35 +77,47 @@ type hold struct {
 	Addresses []resource.Address `json:"addresses"`
 	// Row is the VM or the resource with whose delete it ends. It is empty in the hold of an orphan.
 	Row string `json:"row,omitempty"`
+	// Source is the cluster or the provider that has the orphan, and Ref its ID on a cluster.
+	Source string `json:"source,omitempty"`
+	Ref    string `json:"ref,omitempty"`
 }
+
+// record has the source as its parent, so that each scan reads only its own holds.
+func (h hold) record(version int64) persistence.RecordChange {
+	change := put(recordHold, h.id(), version, h)
+	change.Parent = h.Source
+	return change
+}
+
+func (h hold) id() string { return h.Source + "/" + h.Holder }
 
 // holdGained reserves the addresses that a row has gained after the backup, such as that of a new NIC.
 func holdGained(ctx context.Context, store persistence.Store, restored, logged Lost) error {
 	has := restored.addresses()
 	gained := slices.DeleteFunc(slices.Clone(logged.addresses()), func(a resource.Address) bool { return slices.Contains(has, a) })
-	return extendHold(ctx, store, logged.ID, hold{Row: logged.ID, Addresses: gained})
+	return extendHold(ctx, store, hold{Holder: logged.ID, Row: logged.ID, Addresses: gained})
 }
 
 // extendHold adds addresses to a hold, and reserves those that are free. The record comes first, so that none can leak.
-func extendHold(ctx context.Context, store persistence.Store, id string, h hold) error {
+func extendHold(ctx context.Context, store persistence.Store, h hold) error {
 	for len(h.Addresses) > 0 {
 		var old hold
-		version, err := readRecord(ctx, store, recordHold, id, &old)
+		version, err := readRecord(ctx, store, recordHold, h.id(), &old)
 		if err != nil {
 			return err
 		}
 		next := h
-		next.Holder, next.Addresses = id, old.Addresses
+		next.Addresses = old.Addresses
 		for _, a := range h.Addresses {
 			if !slices.Contains(next.Addresses, a) {
 				next.Addresses = append(next.Addresses, a)
 			}
 		}
 		if len(next.Addresses) > len(old.Addresses) {
-			err = store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{put(recordHold, id, version, next)}})
+			err = store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{next.record(version)}})
 		}
 		if err == nil {
-			_, err = reserve(ctx, store, changesOf(id, h.Addresses, false))
+			err = reserve(ctx, store, changesOf(h.Holder, h.Addresses, false))
 		}
 		if !isRefused(err, persistence.RefusedVersion) {
 			return err
@@ -122,13 +132,14 @@ func releaseEnded(ctx context.Context, store persistence.Store) error {
 	if err != nil {
 		return err
 	}
+	r := releaser{store: store}
 	for _, h := range holds {
 		if h.Row == "" {
 			continue
 		}
-		_, exists, err := liveRow(ctx, store, h.Row)
+		exists, err := hasLiveRow(ctx, store, h.Row)
 		if err == nil && !exists {
-			err = release(ctx, store, h.Holder, h.Addresses)
+			err = r.release(ctx, h)
 		}
 		if err != nil {
 			return err
@@ -137,33 +148,63 @@ func releaseEnded(ctx context.Context, store persistence.Store) error {
 	return nil
 }
 
-// liveRow returns the row of a resource, or of a VM that is not deleted.
-func liveRow(ctx context.Context, store persistence.Store, id string) (row Lost, exists bool, err error) {
+// hasLiveRow reports whether an ID is that of a resource, or of a VM that is not deleted.
+func hasLiveRow(ctx context.Context, store persistence.Store, id string) (_ bool, err error) {
+	var known hcp.Known
 	if hcp.IsID(hcp.KindVM, id) {
-		var known hcp.Known
 		known, err = store.GetVM(ctx, "", id)
-		row.VM, exists = &known.VM, known.VM.Lifecycle != hcp.LifecycleDeleted
 	} else {
-		var st persistence.ResourceState
-		st, err = persistence.ResourcesOf(store).LoadResource(ctx, id)
-		row.Resource, exists = &st.Resource, true
+		_, err = persistence.ResourcesOf(store).LoadResource(ctx, id)
 	}
 	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return Lost{}, false, nil
+		return false, nil
 	}
-	return row, exists, err
+	return err == nil && known.VM.Lifecycle != hcp.LifecycleDeleted, err
 }
 
-// release deletes a hold, and frees addresses of its holder.
-func release(ctx context.Context, store persistence.Store, id string, addresses []resource.Address) error {
-	for batch := range slices.Chunk(addresses, 4*commitSize) {
-		if err := store.Commit(ctx, persistence.Commit{Addresses: changesOf(id, batch, true)}); err != nil {
+// releaser ends holds. It reads all of them once, because several sources can have one for the same holder.
+type releaser struct {
+	store    persistence.Store
+	byHolder map[string][]hold
+}
+
+// kept returns the addresses that the holder has for another reason than h, which it then forgets.
+func (r *releaser) kept(ctx context.Context, h hold) ([]resource.Address, error) {
+	if r.byHolder == nil {
+		holds, err := persistence.ReadRecords[hold](ctx, r.store, recordHold, "")
+		if err != nil {
+			return nil, err
+		}
+		r.byHolder = map[string][]hold{}
+		for _, one := range holds {
+			r.byHolder[one.Holder] = append(r.byHolder[one.Holder], one)
+		}
+	}
+	var lost Lost
+	_, err := readRecord(ctx, r.store, RecordLost, h.Holder, &lost)
+	kept := lost.addresses()
+	r.byHolder[h.Holder] = slices.DeleteFunc(r.byHolder[h.Holder], func(other hold) bool { return other.Source == h.Source })
+	for _, other := range r.byHolder[h.Holder] {
+		kept = append(kept, other.Addresses...)
+	}
+	return kept, err
+}
+
+// release frees the addresses of a hold, and deletes it.
+func (r *releaser) release(ctx context.Context, h hold) error {
+	kept, err := r.kept(ctx, h)
+	if err != nil {
+		return err
+	}
+	freed := slices.DeleteFunc(slices.Clone(h.Addresses), func(a resource.Address) bool { return slices.Contains(kept, a) })
+	for batch := range slices.Chunk(freed, 4*commitSize) {
+		if err := r.store.Commit(ctx, persistence.Commit{Addresses: changesOf(h.Holder, batch, true)}); err != nil {
 			return err
 		}
 	}
-	record, err := store.GetRecord(ctx, recordHold, id)
+	record, err := r.store.GetRecord(ctx, recordHold, h.id())
 	if err == nil {
-		err = store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: record, Delete: true}}})
+		err = r.store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: record, Delete: true}}})
 	}
 	if isRefused(err, persistence.RefusedVersion) || hcp.IsCode(err, hcp.CodeNotFound) { // Another node was faster.
 		return nil

@@ -127,7 +127,8 @@ func (f *files) readIndex(ctx context.Context) (x index, err error) {
 	for _, name := range x.names {
 		text, err := os.ReadFile(filepath.Join(f.dir, name))
 		frames, isDamaged := f.decode(text)
-		if x.size += len(text); isDamaged || err != nil {
+		x.size += len(text)
+		if isDamaged || err != nil {
 			x.damaged = append(x.damaged, name)
 		}
 		for _, frame := range frames {
@@ -175,7 +176,8 @@ func (f *files) visit(ctx context.Context, x index, wanted map[string]head, take
 		frames, _ := f.decode(text)
 		for _, frame := range frames {
 			entries, err := f.entriesOf(frame, keep)
-			if pending = append(pending, entries...); err == nil && len(pending) >= frameSize {
+			pending = append(pending, entries...)
+			if err == nil && len(pending) >= frameSize {
 				pending, err = nil, take(pending)
 			}
 			if err = cmp.Or(err, ctx.Err()); err != nil {

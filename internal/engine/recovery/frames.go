@@ -118,7 +118,8 @@ func (c codec) entriesOf(f frame, keep func(head) bool) (entries []entry, _ erro
 		}
 		if bodies == nil {
 			text, err := c.decoder.DecodeAll(f.bodies, nil)
-			if bodies = bytes.Split(text, []byte("\n")); err != nil || len(bodies) <= len(f.heads) {
+			bodies = bytes.Split(text, []byte("\n"))
+			if err != nil || len(bodies) <= len(f.heads) {
 				return nil, errors.Join(errMalformed, err)
 			}
 		}

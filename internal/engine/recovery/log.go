@@ -184,10 +184,10 @@ func (l *Log) follow(ctx context.Context) error {
 	}
 	polled := 0
 	for id := range l.busy { // The order of a map is random, so each gets its turn.
-		if l.dirty[id] = true; polled == maxPolled {
+		l.dirty[id] = true
+		if polled++; polled == maxPolled {
 			break
 		}
-		polled++
 	}
 	if hasOthers {
 		return l.followTenants(ctx)
@@ -241,7 +241,8 @@ func (l *Log) writeBatch(ctx context.Context) error {
 	for _, id := range ids {
 		delete(l.dirty, id)
 	}
-	if l.untilSweep -= len(entries); hasTombstone {
+	l.untilSweep -= len(entries)
+	if hasTombstone {
 		return l.reserveContested(ctx)
 	}
 	return nil
@@ -255,7 +256,8 @@ func (l *Log) readEntries(ctx context.Context, ids []string) (entries []entry, h
 	for _, id := range ids {
 		r, exists := rows[id]
 		logged, wasBusy := l.busy[id]
-		if delete(l.busy, id); r.isBusy && !r.isOperation {
+		delete(l.busy, id)
+		if r.isBusy && !r.isOperation {
 			l.busy[id] = r.version
 		}
 		e := entry{head: head{ID: id, Changed: r.changed, Version: r.version, IsGone: !exists}}

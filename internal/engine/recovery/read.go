@@ -68,7 +68,7 @@ func (l *Log) readRows(ctx context.Context, ids []string) (map[string]row, error
 
 func (l *Log) tenantKind(id string) (persistence.RecordKind, bool) {
 	for prefix, kind := range l.tenantKinds {
-		if len(id) > len(prefix) && id[:len(prefix)] == string(prefix) && id[len(prefix)] == '_' {
+		if hcp.IsID(prefix, id) {
 			return kind, true
 		}
 	}

@@ -131,9 +131,10 @@ func (l *Log) importAll(ctx context.Context, x index, ahead map[string]head, dir
 			for isRefused(err, persistence.RefusedVersion) { // Another node imports the same.
 				n, err = l.importBatch(ctx, batch, dirty)
 			}
-			if imported += n; err != nil {
+			if err != nil {
 				return err
 			}
+			imported += n
 		}
 		return nil
 	})
@@ -179,7 +180,7 @@ func (l *Log) importBatch(ctx context.Context, entries []entry, dirty map[string
 		addresses = append(addresses, changesOf(p.ID, p.addresses(), false)...)
 	}
 	// The addresses come first, because the record ends the import of its entry.
-	if _, err := reserve(ctx, l.Store, addresses); err != nil || len(c.Records) == 0 {
+	if err := reserve(ctx, l.Store, addresses); err != nil || len(c.Records) == 0 {
 		return 0, err
 	}
 	return len(c.Records), l.Store.Commit(ctx, c)
@@ -256,7 +257,7 @@ func (l *Log) settleIfBack(ctx context.Context, lost Lost) (isSettled bool, _ er
 		}
 		lost.dropSecrets(&c)
 	}
-	if err := extendHold(ctx, l.Store, lost.ID, hold{Row: successor, Addresses: lost.addresses()}); err != nil {
+	if err := extendHold(ctx, l.Store, hold{Holder: lost.ID, Row: successor, Addresses: lost.addresses()}); err != nil {
 		return false, err
 	}
 	if err = forget(ctx, l.Store, lost.ID, &c); err == nil {

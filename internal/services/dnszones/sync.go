@@ -19,7 +19,7 @@ func Synced() netsync.Model {
 	return netsync.Model{
 		Service: dns.Service,
 		Sources: []netsync.Source{
-			{Kind: KindZone, Want: deriveZone, Affects: parentsOfZone},
+			{Kind: KindZone, Want: deriveZone, Affects: parentsOfZone, IsPermitting: true},
 			{Kind: KindRecord, Affects: zoneOfRecord, ReadsGuest: true},
 		},
 		Follows: []string{netsync.KindVM, networking.KindFloatingIP, networking.KindLoadBalancer},
@@ -129,8 +129,17 @@ func valuesOf(ctx context.Context, r netsync.Reader, o Record) ([]string, error)
 	return public, err
 }
 
-// DiagnoseRecord finds a record that is not published, because what it follows has no address.
+// DiagnoseRecord finds a record that is not published, because it is withheld or what it follows has no address.
 func DiagnoseRecord(ctx context.Context, o Record, s kind.Sight) ([]hcp.Condition, error) {
+	withheld, err := netsync.WithheldOf(ctx, s.Store, o.Project, KindZone)
+	if err != nil {
+		return nil, err
+	}
+	if zone := withheld[o.Spec.Zone]; slices.Contains(zone.Permissions, dns.RecordSet{Name: o.Status.FQDN, Type: o.Spec.Type}.Permission()) {
+		const message = "it is not published, because it may have been deleted after the backup from which HCP's database was restored; " +
+			"delete it and create it again, or ask an operator to apply it"
+		return []hcp.Condition{{Type: "not_serving", Reason: "permissions_withheld", Message: message, Since: zone.Since}}, nil
+	}
 	if values, err := valuesOf(ctx, netsync.Reader{Store: s.Store}, o); err != nil || len(values) > 0 {
 		return nil, err
 	}

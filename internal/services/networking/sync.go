@@ -34,6 +34,7 @@ func Synced() netsync.Model {
 		Follows:  []string{netsync.KindVM},
 		WantOfVM: portsOf,
 		VMsNeed:  KindSubnet,
+		Survey:   surveyAddresses,
 	}
 }
 

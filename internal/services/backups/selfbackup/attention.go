@@ -20,11 +20,11 @@ func (k *Keeper) OwnBackupAttention(ctx context.Context) ([]v1.Attention, error)
 		s.ExportedKeys = append(s.ExportedKeys, s.keyID)
 	}
 	list := k.policy.attention(s)
-	if fault := k.mirrorFault.Load(); fault != nil && *fault != "" {
+	if fault := k.journal.fault.Load(); fault != nil && *fault != "" {
 		list = append(list, warning("revocations_not_copied", "this node cannot copy its journal of revocations to the backup target: "+*fault,
 			"repair the target; until then, a restore from it would bring back access that is revoked now"))
 	}
-	return list, nil
+	return append(list, k.recoveryTrouble()...), nil
 }
 
 func warning(reason, message, hint string) v1.Attention {

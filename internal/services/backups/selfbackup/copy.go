@@ -77,7 +77,7 @@ func (k *Keeper) keepCopy(ctx context.Context, s *situation) error {
 
 // isInspectionDue is true sooner while the journal cannot be copied, because the archive may be gone.
 func (k *Keeper) isInspectionDue() bool {
-	fault, age := k.mirrorFault.Load(), k.Clock.Mono()-k.inspectedAt
+	fault, age := k.journal.fault.Load(), k.Clock.Mono()-k.inspectedAt
 	return age >= inspectEvery || fault != nil && *fault != "" && age >= time.Minute
 }
 

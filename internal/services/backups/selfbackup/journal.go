@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
@@ -31,8 +33,21 @@ type mirrored struct {
 	at    time.Duration
 }
 
+// mirror copies a directory of files that only grow to a folder on the target.
+type mirror struct {
+	folder, dir string
+	// owns selects the files to copy, which then also leave the target when they leave the directory. If it is nil, all are
+	// copied and none is removed.
+	owns func(name string) bool
+
+	last  mirrored
+	fault atomic.Pointer[string]
+}
+
 // MirrorJournal copies the growth of the node's journal to the target that has the last copy.
-func (k *Keeper) MirrorJournal(ctx context.Context) error {
+func (k *Keeper) MirrorJournal(ctx context.Context) error { return k.runMirror(ctx, &k.journal) }
+
+func (k *Keeper) runMirror(ctx context.Context, m *mirror) error {
 	stored, _, err := readState(ctx, k.Store)
 	if err != nil || stored.Copy.Name == "" {
 		return err
@@ -44,22 +59,23 @@ func (k *Keeper) MirrorJournal(ctx context.Context) error {
 	if !s.isObserving && s.target != nil && s.target.ID == s.Copy.Target {
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
-		err = k.mirror(ctx, s)
+		err = k.send(ctx, s, m)
 	}
 	fault := describe(err)
-	k.mirrorFault.Store(&fault)
+	m.fault.Store(&fault)
 	return err
 }
 
-func (k *Keeper) mirror(ctx context.Context, s situation) error {
-	sizes, err := fileSizes(k.JournalDir)
+func (k *Keeper) send(ctx context.Context, s situation, m *mirror) error {
+	sizes, err := fileSizes(m.dir)
 	if err != nil {
 		return err
 	}
+	maps.DeleteFunc(sizes, func(name string, _ int64) bool { return m.owns != nil && !m.owns(name) })
 	place := s.Copy.Place + s.Copy.Name // A new copy may be in a new archive.
-	isCurrent := k.mirrored.place == place && k.Clock.Mono()-k.mirrored.at < confirmEvery
+	isCurrent := m.last.place == place && k.Clock.Mono()-m.last.at < confirmEvery && len(sizes) == len(m.last.sizes)
 	for name, size := range sizes {
-		sent, wasSent := k.mirrored.sizes[name]
+		sent, wasSent := m.last.sizes[name]
 		isCurrent = isCurrent && wasSent && sent == size
 	}
 	if isCurrent {
@@ -72,18 +88,21 @@ func (k *Keeper) mirror(ctx context.Context, s situation) error {
 	if exists, err := a.Exists(ctx); err != nil || !exists { // Notes in a bucket would keep the leader from creating it again.
 		return cmp.Or(err, errors.New("the target has lost HCP's backups"))
 	}
-	notes := a.SealedNotes(journalFolder)
+	notes := a.SealedNotes(m.folder)
 	versions, err := listVersions(ctx, notes)
 	for name, size := range sizes {
 		if err == nil && size > longest(versions[name]) {
-			err = sendFile(ctx, notes, filepath.Join(k.JournalDir, name), versions[name])
+			err = sendFile(ctx, notes, filepath.Join(m.dir, name), versions[name])
 		}
+	}
+	if err == nil && m.owns != nil {
+		err = m.removeReplaced(ctx, notes, sizes, versions)
 	}
 	if err == nil {
 		err = notes.Write(ctx, currentNote, []byte(s.now.Format(time.RFC3339)))
 	}
 	if err == nil {
-		k.mirrored = mirrored{place: place, sizes: sizes, at: k.Clock.Mono()}
+		m.last = mirrored{place: place, sizes: sizes, at: k.Clock.Mono()}
 	}
 	return err
 }

@@ -11,11 +11,11 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/platform/config"
 	"github.com/lotuscloud/hcp/internal/platform/worker"
 	"github.com/lotuscloud/hcp/internal/services/backups"
@@ -35,6 +35,8 @@ type Deps struct {
 	Log          *slog.Logger
 	// JournalDir has the files of the journal of revocations, which only grow.
 	JournalDir string
+	// Recovery is the node's recovery log. It may be nil.
+	Recovery *recovery.Log
 
 	// Write creates a backup that only lists the image files, and restores it into the scratch directory as a test.
 	Write func(ctx context.Context, file, scratch string, withAnnexes bool) error
@@ -59,8 +61,7 @@ type Keeper struct {
 	inspectedAt time.Duration // when this process last found the copy complete
 	inspected   string        // the target and the name of that copy
 
-	mirrored    mirrored
-	mirrorFault atomic.Pointer[string]
+	journal, recoveryLog mirror
 }
 
 // Dir is where a node keeps the backups.
@@ -75,7 +76,12 @@ func New(d Deps) *Keeper {
 		keep:       backups.OwnKeep().Of(d.Config),
 		isDisabled: backups.OwnDisabled().Of(d.Config),
 	}
-	return &Keeper{Deps: d, dir: filepath.Join(Dir(d.Config), d.Installation), policy: p, startedAt: d.Clock.Mono()}
+	k := &Keeper{Deps: d, dir: filepath.Join(Dir(d.Config), d.Installation), policy: p, startedAt: d.Clock.Mono()}
+	k.journal = mirror{folder: journalFolder, dir: d.JournalDir}
+	if d.Recovery != nil {
+		k.recoveryLog = mirror{folder: recoveryFolder, dir: d.Recovery.Dir, owns: d.Recovery.Owns}
+	}
+	return k
 }
 
 const (
@@ -96,6 +102,7 @@ func (k *Keeper) Start(isLeader func() bool) (stop func()) {
 		start("failed to copy the backup of HCP", isLeader, k.Copy),
 		start("failed to copy the journal of revocations", nil, k.MirrorJournal),
 		start("failed to record the export of the master key", nil, k.RecordExport),
+		start("failed to copy the recovery log", nil, k.MirrorRecoveryLog),
 	}
 	return func() {
 		for _, stop := range stops {

@@ -2,7 +2,12 @@
 // Start reading at Zone.
 package dns
 
-import "github.com/lotuscloud/hcp/domain/hcp"
+import (
+	"slices"
+
+	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/providers/backend"
+)
 
 // IDPrefix begins the ID of every zone. 32 hexadecimal digits follow it.
 const IDPrefix = "dnszone_"
@@ -30,6 +35,30 @@ func (z Zone) ObjectID() string { return z.ID }
 
 // Needs implements backend.Object.
 func (Zone) Needs() []string { return nil }
+
+// Permission names a record set whatever its values, so that one that was only changed after a backup stays published.
+func (s RecordSet) Permission() string { return s.Type + " record " + s.Name }
+
+// Permissions implements backend.Permitting. A record that was deleted after a backup may point to an address that is now
+// somebody else's.
+func (z Zone) Permissions() (all []string) {
+	for _, s := range z.Sets {
+		all = append(all, s.Permission())
+	}
+	return all
+}
+
+// Without implements backend.Permitting.
+func (z Zone) Without(permissions []string) backend.Object {
+	sets := z.Sets
+	z.Sets = nil
+	for _, s := range sets {
+		if !slices.Contains(permissions, s.Permission()) {
+			z.Sets = append(z.Sets, s)
+		}
+	}
+	return z
+}
 
 // DomainTaken is the error for a domain that overlaps a zone of another project, another installation or the
 // operator. It is the same for all of them.

@@ -177,3 +177,23 @@ func (p *provider) Drifted(ctx context.Context, all []backend.Object) (ids []str
 	}
 	return append(ids, slices.Sorted(maps.Keys(others))...), nil
 }
+
+// Permitted implements backend.Enforcer.
+func (p *provider) Permitted(ctx context.Context, o backend.Permitting) (permitted []string, err error) {
+	z := o.(dns.Zone)
+	have, err := p.get(ctx, z.Domain)
+	if err != nil { // An unreadable zone must not block the other zones of its project, nor lose all of its records.
+		if _, err := p.find(ctx, z.Domain); err != nil {
+			return nil, forTenants(err)
+		}
+		return z.Permissions(), nil
+	}
+	if have == nil || p.marker.owner(have.Account) != z.ID {
+		return nil, nil
+	}
+	present := map[string]bool{}
+	for _, s := range have.Sets {
+		present[dns.RecordSet{Name: bare(s.Name), Type: s.Type}.Permission()] = len(s.Records) > 0
+	}
+	return slices.DeleteFunc(z.Permissions(), func(permission string) bool { return !present[permission] }), nil
+}

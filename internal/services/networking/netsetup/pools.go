@@ -162,7 +162,8 @@ func (s *Service) PoolAddresses(ctx context.Context, p network.Pool, only string
 	addresses := make([]v1.IPPoolAddress, 0, len(used))
 	for _, a := range used {
 		st, err := persistence.ResourcesOf(s.Store).LoadResource(ctx, string(a.VM))
-		if hcp.IsCode(err, hcp.CodeNotFound) { // It has just been deleted.
+		if hcp.IsCode(err, hcp.CodeNotFound) { // A restore has lost it, or it has just been deleted.
+			addresses = append(addresses, v1.IPPoolAddress{Address: a.IP, Resource: string(a.VM)})
 			continue
 		} else if err != nil {
 			return nil, err
