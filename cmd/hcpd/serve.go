@@ -34,6 +34,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/admission"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/netsync"
+	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/engine/service"
 	"github.com/lotuscloud/hcp/internal/events/eventbus"
 	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
@@ -43,6 +44,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/providers/backend"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/backups/selfbackup"
+	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/secrets"
 	"github.com/lotuscloud/hcp/transport"
@@ -84,6 +86,7 @@ type plane struct {
 	// keptImages are the image files of this node.
 	keptImages *files.Keeper
 	selfBackup *selfbackup.Keeper
+	recovery   *recovery.Log
 
 	apiURL, adminURL string
 	simURL           string         // of --dev
@@ -169,11 +172,14 @@ func (p *plane) serve(ctx context.Context, cfg config.Config, stdout, stderr io.
 		return err
 	}
 	undo = append(undo, func() { _ = p.store.Close() })
+	if err := p.importRecoveryLog(ctx); err != nil {
+		return err
+	}
 	stopRevocations, err := p.startRevocations(ctx)
 	if err != nil {
 		return err
 	}
-	undo = append(undo, stopRevocations)
+	undo = append(undo, stopRevocations, p.startRecoveryLog(ctx))
 	if err := p.defaultSelfService(ctx); err != nil {
 		return err
 	}
@@ -348,7 +354,7 @@ func (p *plane) startNode() (err error) {
 		Installation: p.formats.Installation, Kinds: p.kinds, Children: p.admission, Syncer: p.syncer, Metrics: p.vmMetrics.Local,
 		Services: p.services.Shared, Backups: kind.Instance[*backuptarget.Vault](p.services.Shared),
 		OldestUnread: p.services.OldestUnread, ApplyFirewall: p.services.ApplyFirewall, MaxIdle: p.cfg.MaxIdleActors,
-		Keyring: p.services.Keyring,
+		Keyring: p.services.Keyring, HoldOrphans: networking.Orphans{Store: p.store}.HoldMachines,
 	})
 	return err
 }
