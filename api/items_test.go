@@ -42,6 +42,7 @@ func TestEveryCollectionHasAGetOfOneItem(t *testing.T) {
 		"ops.buckets.orphans":           "what the provider reports",
 		"ops.system.orphans":            "what the providers report",
 		"ops.system.unhealthy":          "a report about the resources of all kinds",
+		"ops.system.delete_backup":      "read with ops.system.backups",
 		"ops.system.withheld":           "a field of each resource",
 		"backups.targets":               "the discovery document for targets",
 		"ops.backups.repositories":      "what the target reports",

@@ -132,6 +132,7 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: serverFlags + "repository"}, "backup-target adopt, backup-target release")
 	add(emptyCase{refused: serverFlags + "key-file repository"}, "backup-target import")
 	add(emptyCase{refused: serverFlags + "reason"}, `system apply-withheld`)
+	add(emptyCase{refused: serverFlags}, "system backup create, system backup delete")
 	add(emptyCase{refused: serverFlags + "reason"}, `break-glass open, job abandon, system freeze, system resume,
 		system rotate-data-keys, system rotate-key, user update`)
 	add(emptyCase{refused: serverFlags}, `break-glass close, cluster delete, cluster maintenance, cluster probe, cluster prune-images, flavor activate,

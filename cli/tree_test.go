@@ -150,6 +150,7 @@ var commandArgs = withKindArgs(map[string][]string{
 	"backup-schedule run": {"nightly"}, "backup-target unprotected-vms": {}, "backup-target failing-schedules": {},
 	"backup-target repositories": {"nas"}, "backup-target check": {"nas", "prj_0193a5b2c4d87e0f9a1b2c3d4e5f6071"},
 	"backup-target import": {"nas", "demo"}, "backup-target adopt": {"nas", "demo", "--yes"}, "backup-target release": {"nas", "demo"},
+	"system backup list": {}, "system backup create": {"--no-wait"}, "system backup delete": {"hcp-20261217T020000Z", "--yes"},
 	"system orphans": {}, "system unhealthy": {}, "system withheld": {}, "system apply-withheld": {"--all", "--reason", "asked", "--yes"},
 	"system freezes": {}, "system freeze": {"cluster", "lab", "--reason", "a move"}, "system unfreeze": {"frz_1"}, "system resume": {"--reason", "looked", "--yes"},
 	"image list": {}, "image get": {"tiny"}, "image create": {"tiny", "--version", "1", "--sha256", "00"}, "image import": {"doc.go", "--name", "tiny"}, "image distribute": {"tiny"},

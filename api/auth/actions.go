@@ -209,7 +209,7 @@ func OpsActions() []Action {
 		QueueAdopt,
 		BindingRead, BindingWrite, OpsAuditRead, OpsEndConsole, OpsRDPConsole, SystemResume, FreezeWrite, OpsJobRepair,
 		ClusterAdopt, OpsVMUnmanage, UserRead, UserWrite, GroupWrite, RoleWrite, AccountWrite, OpsEventConsumerWrite, GlassBreak, ProviderCheck, ProviderWrite},
-		hostActions(), guestActions(), []Action{OpsBackupImport, RegionWrite})
+		hostActions(), guestActions(), []Action{OpsBackupImport, RegionWrite, SystemBackup})
 }
 
 // hostActions service hosts without interrupting a guest.

@@ -11,3 +11,6 @@ const (
 
 // OpsBackupImport allows importing, adopting and releasing the backups of any project.
 const OpsBackupImport Action = "ops.backup.import"
+
+// SystemBackup allows creating and deleting HCP's backups of itself.
+const SystemBackup Action = "ops.system.backup"

@@ -35,7 +35,7 @@ func (r Role) Allows(a Action) bool { return r.actions[a] }
 func (r Role) gainedLater(a Action) bool {
 	if a == UsageRead || a == OpsUsageRead || a == VMMetrics || a == EventConsumerWrite || a == OpsEventConsumerWrite ||
 		a == VMAddNIC || a == VMRemoveNIC || a == VMSetSecurityGroups || a == VMClone || a == VMRebuild ||
-		a == ProviderRead || a == ProviderCheck || a == ProviderWrite || a == OpsBackupImport ||
+		a == ProviderRead || a == ProviderCheck || a == ProviderWrite || a == OpsBackupImport || a == SystemBackup ||
 		a == EventPublish || a == BucketAdopt || a == QueueAdopt || a == RegionWrite || slices.Contains(selfServiceActions(), a) ||
 		slices.Contains(hostActions(), a) || slices.Contains(guestActions(), a) || slices.Contains(imageActions(), a) {
 		return slices.ContainsFunc(roles, func(builtIn Role) bool { return builtIn.Name == r.Name })
@@ -78,6 +78,7 @@ var roles = []Role{
 	role(InfraAdmin, hcp.ScopeOps, opsReads(), hostActions(), []Action{SystemKey, NetworkWrite, ProviderCheck, ProviderWrite, ClusterRegister, ClusterUpdate, ClusterDelete, ClusterProbe, ClusterMaintenance,
 		ClusterVerify,
 		RegionWrite,
+		SystemBackup,
 		ClusterCredentials, ClusterOrphans, ZoneWrite, ImageWrite, FlavorWrite, FreezeWrite, OpsJobRepair, SystemResume}),
 	role(SecurityAuditor, hcp.ScopeOps, []Action{OrgRead, ProjectRead, BindingRead, UserRead, RoleRead, OpsAuditRead, OpsEventRead, SystemRead, PolicyRead}),
 	role(BreakGlass, hcp.ScopeOps, OpsActions()),

@@ -16,6 +16,7 @@ import (
 	"github.com/lotuscloud/hcp/api/auth"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/ident"
+	"github.com/lotuscloud/hcp/internal/services/backups/selfbackup"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/backup"
 	"github.com/lotuscloud/hcp/persistence/postgres"
@@ -39,12 +40,14 @@ list, or latest.
   --target-credentials FILE   a JSON file with access_key, secret_key and optionally ca, for an S3 target
   --target-region REGION      the region of an S3 target (default us-east-1)
   --without-images            leave the image files out
+  --failed-at TIME            when the last hcpd stopped, such as 2026-12-17T14:05:00Z, or unknown; a restore from a
+                              target compares it with the journal of revocations, and withholds access if that ends earlier
   --without-journal           restore from a target whose journal of revocations is damaged
 
 Examples:
   hcpd backup create /var/backups/hcp/ --data /srv/hcp
   hcpd backup verify /var/backups/hcp/hcp-20261217T020000Z.backup --key-file /media/escrow/hcp.key
-  hcpd backup restore latest --target /mnt/backups/hcp --data /srv/new  # hcp.key is already in /srv/new
+  hcpd backup restore latest --target /mnt/backups/hcp --failed-at 2026-12-17T14:05:00Z --data /srv/new  # has hcp.key
   hcpd backup restore hcp-20261217T020000Z.backup --store postgres://hcp@db.example/hcp --key-file /etc/hcp/hcp.key
 
 Backups never include the master key (hcp.key), because anyone with both could read your hypervisor
@@ -151,7 +154,7 @@ func about(m backup.Manifest) string {
 }
 
 func (b *backups) verify(name string) (err error) {
-	from, err := b.locate(name, os.TempDir())
+	from, err := b.locate(name, os.TempDir(), func(selfbackup.Copy) error { return nil })
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"io"
 	"strings"
+	"time"
 )
 
 // backupOptions are the flags that hcpd backup has besides the settings.
@@ -12,6 +13,10 @@ type backupOptions struct {
 	mayReplace, withoutImages, withoutJournal bool
 
 	target, credentialsFile, region string
+
+	// failedAt is when the last hcpd stopped. It is zero without --failed-at, and if that says unknown.
+	failedAt         time.Time
+	isFailureUnknown bool
 }
 
 // parseBackupOptions returns the arguments that are left for the settings.
@@ -24,6 +29,7 @@ func parseBackupOptions(verb string, args []string) (o backupOptions, rest []str
 	if verb == "restore" {
 		flags.BoolVar(&o.mayReplace, "replace", false, "")
 		flags.BoolVar(&o.withoutJournal, "without-journal", false, "")
+		flags.Func("failed-at", "", o.setFailedAt)
 	}
 	texts := map[string]*string{"target": &o.target, "target-credentials": &o.credentialsFile, "target-region": &o.region}
 	if verb != "create" {
@@ -39,7 +45,7 @@ func parseBackupOptions(verb string, args []string) (o backupOptions, rest []str
 			continue
 		}
 		own = append(own, args[i])
-		if texts[name] != nil && !hasValue && i+1 < len(args) {
+		if (texts[name] != nil || name == "failed-at") && !hasValue && i+1 < len(args) {
 			i++
 			own = append(own, args[i])
 		}
@@ -47,10 +53,20 @@ func parseBackupOptions(verb string, args []string) (o backupOptions, rest []str
 	if err := flags.Parse(own); err != nil {
 		return o, nil, usageError{err}
 	}
-	if o.target == "" && (verb == "list" || o.credentialsFile != "" || o.region != "" || o.withoutJournal) {
+	isAboutJournal := o.withoutJournal || o.isFailureUnknown || !o.failedAt.IsZero()
+	if o.target == "" && (verb == "list" || o.credentialsFile != "" || o.region != "" || isAboutJournal) {
 		return o, nil, usageError{errors.New("--target is missing; give the endpoint of the backup target, and see hcpd backup --help")}
 	}
 	return o, rest, nil
+}
+
+func (o *backupOptions) setFailedAt(text string) error {
+	at, err := time.Parse(time.RFC3339, text)
+	o.failedAt, o.isFailureUnknown = at, text == "unknown"
+	if err != nil && !o.isFailureUnknown {
+		return errors.New("give a time with its zone, such as 2026-12-17T14:05:00Z or 2026-12-17T15:05:00+01:00, or unknown")
+	}
+	return nil
 }
 
 func nonEmptyInto(value *string) func(string) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/annex"
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/internal/services/backups/selfbackup"
 	"github.com/lotuscloud/hcp/persistence"
 	"github.com/lotuscloud/hcp/persistence/backup"
@@ -28,12 +29,16 @@ func (b *backups) restore(name string) (err error) {
 	for _, dir := range leftovers {
 		_ = os.RemoveAll(filepath.Join(b.cfg.Data, dir)) // The next restore tries again.
 	}
-	from, err := b.locate(name, b.cfg.Data)
+	var journal targetJournal
+	from, err := b.locate(name, b.cfg.Data, func(c selfbackup.Copy) (err error) {
+		journal, err = b.readJournal(c)
+		return err
+	})
 	if err != nil {
 		return errors.Join(err, stage.Close())
 	}
 	defer func() { err = errors.Join(err, from.close()) }()
-	m, notes, err := b.replaceStore(from, stage)
+	m, notes, err := b.replaceStore(from, journal, stage)
 	if err = errors.Join(err, stage.Close()); err != nil {
 		return err
 	}
@@ -57,7 +62,7 @@ func (b *backups) stage() (backup.Stage, error) {
 }
 
 // replaceStore changes nothing unless the backup is whole and the key opens it.
-func (b *backups) replaceStore(from located, stage backup.Stage) (m backup.Manifest, notes string, _ error) {
+func (b *backups) replaceStore(from located, journal targetJournal, stage backup.Stage) (m backup.Manifest, notes string, _ error) {
 	m, store, err := b.fill(b.ctx, from.file, stage)
 	if err != nil {
 		return m, "", err
@@ -67,7 +72,7 @@ func (b *backups) replaceStore(from located, stage backup.Stage) (m backup.Manif
 		return m, "", err
 	}
 	if from.fetched != "" && !b.withoutJournal {
-		if notes, err = b.restoreJournal(from.copy); err != nil {
+		if notes, err = b.restoreJournal(journal); err != nil {
 			return m, "", err
 		}
 	}
@@ -78,21 +83,44 @@ func (b *backups) replaceStore(from located, stage backup.Stage) (m backup.Manif
 	return m, notes, err
 }
 
-func (b *backups) restoreJournal(from selfbackup.Copy) (note string, _ error) {
-	journal, err := from.Journal(b.ctx)
-	if err != nil {
-		return "", hcp.Errorf(hcp.CodeVerificationFailed, "journal_unreadable", "the target's journal of revocations cannot be read").
+// targetJournal is the journal of revocations on a target.
+type targetJournal struct {
+	selfbackup.Journal
+	// isStale says that hcpd may have run, and revoked access, after its last confirmation.
+	isStale bool
+}
+
+func (b *backups) readJournal(from selfbackup.Copy) (j targetJournal, err error) {
+	if b.withoutJournal {
+		return j, nil
+	}
+	if j.Journal, err = from.Journal(b.ctx); err != nil {
+		return j, hcp.Errorf(hcp.CodeVerificationFailed, "journal_unreadable", "the target's journal of revocations cannot be read").
 			WithHint("add --without-journal, with which HCP withholds all credentials until you review them").WithCause(err)
 	}
+	j.isStale = b.isFailureUnknown
+	if !j.isStale {
+		j.isStale, err = j.IsStale(b.failedAt, b.clock.Now())
+	}
+	return j, err
+}
+
+func (b *backups) restoreJournal(journal targetJournal) (note string, _ error) {
 	if len(journal.Files) == 0 {
 		return "The target has no journal of revocations.\n", nil
 	}
-	if err := errors.Join(journal.MergeInto(b.journalDir()), b.handOver(b.journalDir())); err != nil {
-		return "", err
+	note = "The target's journal of revocations was last confirmed at " + journal.CurrentAt.Format(timeLayout) + ".\n"
+	if journal.isStale {
+		gaps := selfbackup.Journal{Files: map[string][]byte{}}
+		for _, name := range revocation.GapMarkers(journal.Files) {
+			gaps.Files[name] = nil
+		}
+		if err := gaps.MergeInto(b.journalDir()); err != nil { // They come first, so that an interruption leaves no trusted copy.
+			return "", err
+		}
+		note += "It may lack later revocations, so HCP withholds all credentials, unless this node's own journal has them.\n"
 	}
-	return fmt.Sprintf("The target's journal of revocations was last confirmed at %s. If hcpd ran for more than\n"+
-		"ten minutes after that, remove %s before you start it, so that it withholds all credentials.\n",
-		journal.CurrentAt.Format(timeLayout), b.journalDir()), nil
+	return note, errors.Join(journal.MergeInto(b.journalDir()), b.handOver(b.journalDir()))
 }
 
 // restoreParts brings back the messages and the image files, and says what it has done.

@@ -100,7 +100,8 @@ func (l located) imagesDir() string { return filepath.Join(filepath.Dir(l.file),
 func (l located) close() error { return os.RemoveAll(l.fetched) }
 
 // locate finds a file, the directory of an automatic backup, or a backup on the target, which it fetches below scratch.
-func (b *backups) locate(name, scratch string) (l located, _ error) {
+// check can refuse that one before the download.
+func (b *backups) locate(name, scratch string, check func(selfbackup.Copy) error) (l located, _ error) {
 	if b.target == "" {
 		if info, err := os.Stat(name); err == nil && info.IsDir() {
 			return located{name: name, file: filepath.Join(name, selfbackup.StoreFile)}, nil
@@ -112,6 +113,9 @@ func (b *backups) locate(name, scratch string) (l located, _ error) {
 		return l, err
 	}
 	if l.copy, err = selfbackup.Open(b.ctx, site, unlock, name, b.clock.Now()); err != nil {
+		return l, err
+	}
+	if err := check(l.copy); err != nil {
 		return l, err
 	}
 	if err := os.MkdirAll(scratch, 0o700); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/platform/atomicfile"
 	"github.com/lotuscloud/hcp/internal/services/backups/selfbackup"
 )
 
@@ -53,20 +54,14 @@ func runKey(args, environ []string, stdout, stderr io.Writer) error {
 	return err
 }
 
-// writeExport does not go through a temporary name, which the file systems of many removable disks could not link.
 func writeExport(path, dataDir string, content []byte) error {
 	if isBelow(filepath.Dir(path), dataDir) {
 		return usageError{fmt.Errorf("%s would be lost with the data directory; choose another place", path)}
 	}
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	err := atomicfile.CreateInPlace(path, content)
 	if errors.Is(err, fs.ErrExist) {
 		return hcp.Errorf(hcp.CodeConflict, "key_exists", "%s already exists", path).
 			WithHint("choose another file name; older backups may need the key that it has")
-	} else if err == nil {
-		_, err = f.Write(content)
-		if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-			_ = os.Remove(path) // The first error is the cause.
-		}
 	}
 	if err != nil {
 		return hcp.Errorf(hcp.CodeUnavailable, "unwritable", "%s cannot be written", path).

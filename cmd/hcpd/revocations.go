@@ -3,12 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/lotuscloud/hcp/api/auth"
-	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/compute/sshkeys"
 	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/internal/events/eventconsumer"
@@ -26,16 +23,15 @@ func (p *plane) startRevocations(ctx context.Context) (stop func(), _ error) {
 		return nil, err
 	}
 	journal := revocation.New(revocation.Config{
-		Store:       p.store,
-		Kinds:       p.kinds,
-		Sources:     p.revocationSources(),
-		Dir:         p.journalDir(),
-		Key:         key,
-		Node:        p.cfg.Node,
-		Clock:       p.clock,
-		NewID:       p.ids.New,
-		Log:         p.log,
-		IsStoreOnly: isStoreOnly,
+		Store:   p.store,
+		Kinds:   p.kinds,
+		Sources: p.revocationSources(),
+		Dir:     p.journalDir(),
+		Key:     key,
+		Node:    p.cfg.Node,
+		Clock:   p.clock,
+		NewID:   p.ids.New,
+		Log:     p.log,
 	})
 	if err := p.startPatiently(ctx, journal); err != nil {
 		return nil, err
@@ -89,14 +85,6 @@ func (p *plane) revocationSources() []revocation.Source {
 		sources = append(sources, s.Revocations...)
 	}
 	return sources
-}
-
-// isStoreOnly recognizes the reasons that hcpd backup restore and a running PostgreSQL node give for observe mode. SQLite's lock
-// file proves nothing, because a copy of a directory in use can have a later one than its database. A freeze has no other record
-// of its cause. With an unknown reason, HCP withholds more, and never less.
-func isStoreOnly(f hcp.Freeze) bool {
-	causes := []string{"restored from the backup of", "but this node had seen"}
-	return slices.ContainsFunc(causes, func(cause string) bool { return strings.Contains(f.Reason, cause) })
 }
 
 // These embed the concrete stores, to keep their optional interfaces. Submit stays as it is: only actors call it, and they write

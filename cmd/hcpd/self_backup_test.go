@@ -217,7 +217,9 @@ func TestADatabaseIsBackedUpBeforeItsSchemaIsMigrated(t *testing.T) {
 	l.expectCommand(hcp.ExitUnavailable, "was not upgraded", "restore", "--backup.dir", filepath.Join(l.data, "hcp.key", "backups"))
 	_, stop := start(t, l.data, "--events.disabled")
 	l.must(stop())
-	head, err := backup.ReadHead(filepath.Join(l.data, "backups", "before-upgrade-from-schema-025.backup"))
+	files, _ := fs.Glob(os.DirFS(l.data), "backups/before-upgrade-from-schema-025-*.backup")
+	l.require(len(files) == 1, "the backups are %v", files)
+	head, err := backup.ReadHead(filepath.Join(l.data, files[0]))
 	if err != nil || head.Schema != schema || head.Format != 1 {
 		t.Errorf("the backup has schema %d and format %d: %v", head.Schema, head.Format, err)
 	}

@@ -39,6 +39,8 @@ type Freeze struct {
 	// Observe marks observe mode: the store went back in time, and HCP only looks
 	// until somebody has judged what it would do.
 	Observe bool `json:"observe,omitempty"`
+	// StoreOnly says that the cause of observe mode shows that the store went back without the nodes' data directories.
+	StoreOnly bool `json:"store_only,omitempty" doc:"Only the database is known to have been restored, and not the data directories"`
 	// Marker is the VM whose machine showed that the store went back in time.
 	Marker VMID      `json:"marker,omitempty"`
 	By     string    `json:"by"`

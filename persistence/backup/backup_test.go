@@ -55,7 +55,7 @@ func TestABackupFillsEveryEngine(t *testing.T) {
 					t.Error("the restored store goes on with the history of the old one")
 				}
 				freezes := made[[]persistence.Record](t)(s.ListRecords(t.Context(), persistence.RecordFreeze, ""))
-				if len(freezes) != 1 || !strings.Contains(string(freezes[0].Body), "restored from the backup of") {
+				if len(freezes) != 1 || !strings.Contains(string(freezes[0].Body), `"store_only":true`) {
 					t.Errorf("HCP does not only observe: %+v", freezes)
 				}
 				fill(t, s, 1) // numbers and positions go on

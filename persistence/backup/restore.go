@@ -41,7 +41,7 @@ func Restore(ctx context.Context, path string, into Stage, opening sqlstore.Open
 			return err
 		}
 		// It differs from every identity that an engine gives.
-		opening.Identity = "restored"
+		opening.Identity, opening.IsStoreOnly = "restored", true
 		opening.Restored = "the database was restored from the backup of " + r.TakenAt.Format("2006-01-02 15:04:05 MST")
 		return sqlstore.SettleGeneration(ctx, f, opening)
 	})

@@ -177,6 +177,7 @@ func settle(ctx context.Context, c *pgx.Conn, seen int64, now time.Time) (last i
 		opening := sqlstore.Opening{Identity: who, Fresh: uuid.NewString(), Freeze: hcp.FreezeID(ident.Random().New(hcp.KindFreeze)), Now: now}
 		switch {
 		case last < seen:
+			opening.IsStoreOnly = true
 			opening.Restored = fmt.Sprintf("the database ends at position %d, but this node had seen %d, so it was restored to an earlier state", last, seen)
 		case known != "" && withoutTimeline(known) != withoutTimeline(who):
 			opening.Restored = "the database is not the one that HCP last used, so it was restored into a different database"

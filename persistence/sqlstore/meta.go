@@ -63,8 +63,11 @@ type Opening struct {
 	// Restored says why the database is taken to be from an earlier time than what
 	// HCP has done since; empty: it is not.
 	Restored string
-	Freeze   hcp.FreezeID // of observe mode, should it be needed
-	Now      time.Time
+	// IsStoreOnly becomes hcp.Freeze.StoreOnly. SQLite's lock file does not show that, because a copy of a directory in use
+	// can have a later one than its database.
+	IsStoreOnly bool
+	Freeze      hcp.FreezeID // of observe mode, should it be needed
+	Now         time.Time
 }
 
 // SettleGeneration gives the database a fresh generation when it has none, when
@@ -90,6 +93,7 @@ func SettleGeneration(ctx context.Context, q Querier, o Opening) error {
 // observe writes the freeze of observe mode, unless it stands.
 func observe(ctx context.Context, q Querier, o Opening) error {
 	f := hcp.Observe(o.Freeze, o.Restored, o.Now)
+	f.StoreOnly = o.IsStoreOnly
 	body, err := json.Marshal(f)
 	if err != nil {
 		return err

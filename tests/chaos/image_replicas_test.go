@@ -46,7 +46,7 @@ func TestAnImageSurvivesTheLossOfItsNode(t *testing.T) {
 	must(t, remote.Start("--zone", "remote"))
 	image := awaitImage("two zones have the file", isOn(holder.Name, remote.Name))
 	awaitStatus(t, gateway, "only the nodes without a zone are reported", func(s v1.SystemStatus) bool {
-		return len(s.Attention) == 1 && s.Attention[0].Reason == "node_zone_unknown"
+		return len(problems(s)) == 1 && problems(s)[0].Reason == "node_zone_unknown"
 	})
 
 	t.Log("The node that received the file is lost with its disk.")

@@ -116,10 +116,12 @@ func TestTakeoverWhenOnlyTheOwnerIsCutOff(t *testing.T) {
 	}
 }
 
-// isHealthy accepts that nothing prepares for the loss of the machine, which is reported where the first release made the samples.
-func isHealthy(s v1.SystemStatus) bool {
-	return !slices.ContainsFunc(s.Attention, func(a v1.Attention) bool {
-		return a.Reason != "hcp_backup_only_local" && a.Reason != "master_key_not_exported"
+func isHealthy(s v1.SystemStatus) bool { return len(problems(s)) == 0 }
+
+// problems accepts that nothing prepares for the loss of the machine, which the nodes without --dev report.
+func problems(s v1.SystemStatus) []v1.Attention {
+	return slices.DeleteFunc(slices.Clone(s.Attention), func(a v1.Attention) bool {
+		return slices.Contains([]string{"hcp_backup_missing", "hcp_backup_only_local", "master_key_not_exported"}, a.Reason)
 	})
 }
 

@@ -17,11 +17,11 @@ func withheldTrouble(s *rest.Server, ctx context.Context) ([]v1.Attention, error
 	if err != nil {
 		return nil, err
 	}
-	grants, err := withheld.List(ctx, s.Store, s.Clock.Now())
+	grants, err := withheld.ListAll(ctx, s.Store, s.Kinds, s.Clock.Now())
 	if len(grants) == 0 {
 		return nil, err
 	}
-	message := rest.Several(len(grants), "role, access key or event consumer is", "roles, access keys and event consumers are") +
+	message := rest.Several(len(grants), "role, access key or other grant is", "roles, access keys and other grants are") +
 		" withheld, because access may have been revoked after the restored backup"
 	if withheld.Reason != "" {
 		message += "; " + withheld.Reason

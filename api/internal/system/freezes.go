@@ -3,10 +3,13 @@ package system
 import (
 	"net/http"
 	"slices"
+	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
@@ -131,7 +134,7 @@ func resumeSystem(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 	if err != nil {
 		return rest.Answer{}, err
 	}
-	access, warnings, err := selfservice.AtResume(c.Ctx, s.Store, c.Now())
+	access, warnings, err := selfservice.AtResume(c.Ctx, s.Store, s.Kinds, c.Now())
 	if err != nil {
 		return rest.Answer{}, err
 	}
@@ -155,8 +158,43 @@ func judge(s *rest.Server, c *rest.Call, ended []hcp.Freeze) ([]persistence.Reco
 	for _, f := range ended {
 		now.Marker = max(now.Marker, f.Marker)
 	}
+	newest, err := newestResource(s, c)
+	if err != nil {
+		return nil, err
+	}
+	if !newest.Before(now.At) {
+		now.At = newest.Add(time.Millisecond)
+	}
 	rec, err := catalog.NextResume(c.Ctx, s.Store, now)
 	return []persistence.RecordChange{rec}, err
+}
+
+// newestResource returns when a resource of a kind without jobs was last written. Services tell what the backup had by
+// comparing its age with the resume, which a clock that is behind must therefore not date any earlier.
+func newestResource(s *rest.Server, c *rest.Call) (newest time.Time, _ error) {
+	note := func(r resource.Resource) error {
+		newest = slices.MaxFunc([]time.Time{newest, r.CreatedAt, r.UpdatedAt}, time.Time.Compare)
+		return nil
+	}
+	for _, k := range s.Kinds {
+		if k.HasJobs() { // catalog.NextResume looks at those.
+			continue
+		}
+		if err := kind.Each(c.Ctx, s.Store, persistence.ResourceFilter{AllProjects: true, Kind: k.Name}, note); err != nil {
+			return newest, err
+		}
+		if !k.KeepsDeleted {
+			continue
+		}
+		deleted, err := kind.ListDeleted(c.Ctx, s.Store, "", k.Name)
+		if err != nil {
+			return newest, err
+		}
+		for _, d := range deleted {
+			_ = note(d.Resource) // It never fails.
+		}
+	}
+	return newest, nil
 }
 
 func getFreeze(s *rest.Server, c *rest.Call) (rest.Answer, error) {

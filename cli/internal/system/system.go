@@ -20,7 +20,7 @@ import (
 func Commands(a *command.App) *cobra.Command {
 	return a.Group("system", "Manage the control plane (operators)", systemStatus(a), systemUnhealthy(a), systemNodes(a), systemStore(a),
 		systemFreezes(a), systemFreeze(a), systemUnfreeze(a), systemResume(a), systemRotateKey(a), systemRotateDataKeys(a),
-		systemDataKeys(a), systemWithheld(a), systemApplyWithheld(a), systemOrphans(a), systemSelfService(a))
+		systemDataKeys(a), systemWithheld(a), systemApplyWithheld(a), systemOrphans(a), systemSelfService(a), systemBackup(a))
 }
 
 func systemStatus(a *command.App) *cobra.Command {

@@ -94,9 +94,11 @@ var projectlessVerbs = map[string][]string{
 	"quota":        {"set"},
 	"role":         {"delete", "set"},
 	"role-binding": {"delete"},
-	"system":       {"apply-withheld", "freeze", "resume", "rotate-data-keys", "rotate-key", "self-service", "unfreeze"},
-	"user":         {"update"},
-	"zone":         {"create", "delete", "update"},
+	"system": {
+		"apply-withheld", "backup create", "backup delete", "freeze", "resume", "rotate-data-keys", "rotate-key", "self-service", "unfreeze",
+	},
+	"user": {"update"},
+	"zone": {"create", "delete", "update"},
 }
 
 // isRead reports whether the command line cannot change anything. A dry run counts as a

@@ -33,6 +33,7 @@ func Kind() kind.Kind {
 		Summary: "A stored SSH public key that new VMs can use by name",
 		Example: Spec{PublicKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIL/jJTw3QbABpdweXKOcmTq/eknzF47gImZ9xtpWNoDv alice@example.org"},
 		Admit:   admit,
+		Grants:  "login to new VMs",
 	})
 }
 

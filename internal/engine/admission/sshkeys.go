@@ -9,6 +9,7 @@ import (
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/compute/sshkeys"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/text/sshkey"
 )
 
@@ -58,6 +59,9 @@ func (s *Service) storedKey(ctx context.Context, project hcp.ProjectID, ref stri
 		return "", nil
 	}
 	if err != nil {
+		return "", err
+	}
+	if err := selfservice.CheckResource(ctx, s.Store, "SSH key", found.Resource.Meta); err != nil {
 		return "", err
 	}
 	var spec sshkeys.Spec

@@ -116,6 +116,10 @@ type Definition[S, T any] struct {
 	// HasNoData says that all of a kind's parts can be made again. Otherwise a kind with Parts holds data while it has any.
 	HasNoData bool
 
+	// Grants names the access that a resource of this kind gives, if it gives any. After a restore that the revocation journal
+	// does not cover, such resources are withheld, and whatever uses one must ask selfservice.Withheld.HasResource.
+	Grants string
+
 	// KeepsDeleted returns for how long a deleted resource of a kind without jobs can be undeleted with its ID and its
 	// secrets. The kind's service purges it afterwards; see Deleted. Such a kind prevents the deletion of its project.
 	KeepsDeleted func(S) time.Duration

@@ -27,6 +27,7 @@ type Kind struct {
 	ObserveEvery         time.Duration
 	Completed, Failed    hcp.EventType
 	Metrics              []Metric
+	Grants               string
 
 	admit   func(r *resource.Resource, storedSpec json.RawMessage) error
 	prepare func(ctx context.Context, env Env, storedSpec json.RawMessage) error
@@ -86,6 +87,7 @@ func Define[S, T any](d Definition[S, T]) Kind {
 		k.compare = d.compare
 	}
 	k.compareNeeds = d.CompareNeeds
+	k.Grants = d.Grants
 	if d.KeepsDeleted != nil {
 		k.KeepsDeleted, k.keepsDeleted = true, d.keepsDeleted
 		k.Actions = append(slices.Clip(k.Actions), v1.KindAction{Name: k.Action(resource.Undelete), Role: "project-owner"})

@@ -14,10 +14,10 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-const (
-	recordState persistence.RecordKind = "region"
-	stateID     string                 = "region"
-)
+// RecordState is the kind of the one record that has the State.
+const RecordState persistence.RecordKind = "region"
+
+const stateID = "region"
 
 // Region is an installation as the others know it.
 type Region struct {
@@ -71,7 +71,7 @@ type State struct {
 
 // Read returns the current state.
 func Read(ctx context.Context, store persistence.Catalogue) (s State, _ error) {
-	r, err := store.GetRecord(ctx, recordState, stateID)
+	r, err := store.GetRecord(ctx, RecordState, stateID)
 	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return s, nil
 	}
@@ -83,7 +83,7 @@ func Read(ctx context.Context, store persistence.Catalogue) (s State, _ error) {
 }
 
 // Save returns the change that stores the state in place of the version that was read.
-func (s State) Save() persistence.RecordChange { return Put(recordState, stateID, s.Version, s) }
+func (s State) Save() persistence.RecordChange { return Put(RecordState, stateID, s.Version, s) }
 
 // Delete returns the change after which the installation belongs to no cloud.
 func (s State) Delete() persistence.RecordChange {

@@ -1,6 +1,9 @@
 package revocation
 
 import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -24,9 +27,10 @@ const (
 	prefixGlass    = "break_glass/"
 	prefixMember   = "member/"
 	prefixAction   = "action/"
+	prefixRegion   = "region/"
 )
 
-// AccessSources returns the sources for users, service accounts, groups, roles and role bindings.
+// AccessSources returns the sources for users, service accounts, groups, roles, role bindings, policies and regions.
 func AccessSources() []Source {
 	return []Source{
 		subjects(persistence.RecordSubject),
@@ -40,6 +44,8 @@ func AccessSources() []Source {
 			func(role *hcp.CustomRole, r Revoked) { role.Actions = r.remove(prefixAction, role.Actions) }),
 		Records(persistence.RecordSelfService, describeSelfService,
 			func(s *persistence.SelfService, r Revoked) { s.Enabled = s.Enabled && !r.Has(itemEnabled) }),
+		policies(),
+		Records(region.RecordState, describeCloud, narrowCloud),
 	}
 }
 
@@ -139,5 +145,59 @@ func narrowSubject(s *hcp.Subject, r Revoked) {
 	s.Keys = slices.DeleteFunc(s.Keys, func(key hcp.AccessKey) bool { return r.Has(prefixKey + key.ID) })
 	if s.Glass != nil && r.Has(prefixGlass+stamp(s.Glass.Since)) {
 		s.Glass = nil
+	}
+}
+
+// policies repeats the last version of each policy that was enforced in the end, because two expressions cannot be compared.
+// Any other policy stays as the backup has it. Either way, a restore allows nothing that was forbidden before it.
+func policies() Source {
+	source := Records(persistence.RecordPolicy, describePolicy, narrowPolicy)
+	source.records.create = func(id, name string) (persistence.Record, bool) {
+		return persistence.Record{Kind: persistence.RecordPolicy, ID: id, Name: name, Body: encode(hcp.Policy{ID: hcp.PolicyID(id)})}, true
+	}
+	return source
+}
+
+func describePolicy(p hcp.Policy) State {
+	state := State{Object: p.Name}
+	if p.Mode == hcp.PolicyEnforce {
+		state.Limits = map[string]string{itemBody: string(encode(p))}
+	}
+	return state
+}
+
+func narrowPolicy(p *hcp.Policy, r Revoked) {
+	var last hcp.Policy
+	if json.Unmarshal([]byte(r[itemBody]), &last) == nil {
+		last.ID = p.ID // The record keeps its ID if the policy was deleted and created again.
+		*p = last
+	}
+}
+
+// regionItem has the key, because another installation can join under the name of a removed one.
+func regionItem(r region.Region) string {
+	return prefixRegion + r.Name + "/" + hex.EncodeToString(r.Key)
+}
+
+func describeCloud(s region.State) State {
+	state := State{Object: "cloud"}
+	for _, r := range s.Without(s.Self) {
+		state.Grants = append(state.Grants, regionItem(r))
+	}
+	return state
+}
+
+// narrowCloud keeps the name of a removed home, which the state must have until the region learns of the promotion. It
+// cannot be reached, and nobody can sign for it.
+func narrowCloud(s *region.State, r Revoked) {
+	for _, other := range s.Without(s.Self) {
+		if !r.Has(regionItem(other)) {
+			continue
+		}
+		s.Regions = s.Without(other.Name)
+		if other.Name == s.Term.Home {
+			key, _, _ := ed25519.GenerateKey(nil) // The system's source of randomness does not fail.
+			s.Regions = s.With(region.Region{Name: other.Name, Key: key, TokenKey: key})
+		}
 	}
 }

@@ -24,7 +24,7 @@ const (
 	headID = "revocation-head"
 )
 
-// batchSize bounds the records of one commit. PostgreSQL has room for only a few thousand locks.
+// batchSize bounds the records of one commit. PostgreSQL has space for only a few thousand locks.
 const batchSize = 200
 
 // position identifies an entry. A chain is a run of entries between which no revocation is missing. A new one begins, with

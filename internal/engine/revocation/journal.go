@@ -26,8 +26,6 @@ type Config struct {
 	Clock clock.Clock
 	NewID func(hcp.IDKind) string
 	Log   *slog.Logger
-	// IsStoreOnly reports whether the cause of observe mode shows that the store went back without the data directory.
-	IsStoreOnly func(hcp.Freeze) bool
 }
 
 // Journal is the journal of one node. It is safe for concurrent use.
@@ -49,6 +47,8 @@ type Journal struct {
 	seenAt  time.Duration
 	// isRead is true once the files have been compared with the store.
 	isRead bool
+	// hasStarted is true once that has happened at any time, so the files cannot have been rolled back since.
+	hasStarted bool
 	// isFaultStored is false only if the store is known to have no fault of this node.
 	isFaultStored bool
 }

@@ -67,7 +67,6 @@ func (w *world) start(store persistence.Store, dir string) *Journal {
 	j := New(Config{
 		Store: store, Sources: AccessSources(), Dir: dir, Key: []byte("key"), Node: filepath.Base(dir),
 		Clock: shiftedClock{clock.Real(), &w.offset}, NewID: ident.Random().New, Log: slog.New(slog.DiscardHandler),
-		IsStoreOnly: func(f hcp.Freeze) bool { return f.Reason == "backup" },
 	})
 	w.must(j.Start(w.t.Context()))
 	return j
@@ -78,7 +77,7 @@ func (w *world) restart() { w.Journal = w.start(w.Store, w.Dir) }
 // backUp returns what starts the node on a copy of the present store. An empty reason is a restore that nothing else notices.
 func (w *world) backUp() (restore func(reason string)) {
 	var records []persistence.RecordChange
-	for _, kind := range append(region.SharedKinds(), recordEntry, recordHead, persistence.RecordInstallation) {
+	for _, kind := range append(region.SharedKinds(), recordEntry, recordHead, persistence.RecordInstallation, region.RecordState) {
 		listed, err := w.Store.ListRecords(w.t.Context(), kind, "")
 		w.must(err)
 		for _, r := range listed {
@@ -89,7 +88,9 @@ func (w *world) backUp() (restore func(reason string)) {
 	return func(reason string) {
 		all := slices.Clone(records)
 		if reason != "" {
-			freeze := region.Put(persistence.RecordFreeze, "frz_1", 0, hcp.Observe("frz_1", reason, w.Clock.Now()))
+			observe := hcp.Observe("frz_1", reason, w.Clock.Now())
+			observe.StoreOnly = reason == "backup"
+			freeze := region.Put(persistence.RecordFreeze, "frz_1", 0, observe)
 			freeze.Name = "observe"
 			all = append(all, freeze)
 		}

@@ -55,7 +55,7 @@ func (j *Journal) replayRecords(ctx context.Context, h *head, s Source, targets 
 		c := persistence.Commit{Records: batch}
 		for _, r := range batch {
 			c.Audit = append(c.Audit, j.audit(s.name+"/"+r.ID, replayReason))
-			if cloud.IsHome() && region.IsShared(r.Record) {
+			if cloud.IsHome() && (region.IsShared(r.Record) || r.Kind == region.RecordState) {
 				h.Unshared = append(h.Unshared, region.Change{Kind: r.Kind, ID: r.ID, Name: r.Name, Parent: r.Parent})
 			}
 		}
@@ -69,7 +69,7 @@ func (j *Journal) replayRecords(ctx context.Context, h *head, s Source, targets 
 func (s recordSource) narrowAll(records []persistence.Record, targets map[string]target) (changes []persistence.RecordChange, _ error) {
 	byObject := map[string]persistence.Record{}
 	for _, r := range records {
-		state, err := s.describe(r.Body)
+		state, err := s.describe(r)
 		if err != nil {
 			return nil, err
 		}

@@ -72,7 +72,7 @@ func (j *Journal) reconcile(ctx context.Context, h *head) error {
 		return err
 	}
 	j.files.resume(*h, slices.Concat(stored, d.missing), found)
-	j.isRead = true
+	j.isRead, j.hasStarted = true, true
 	return nil
 }
 
@@ -153,7 +153,7 @@ func (j *Journal) observe(ctx context.Context) (*restore, error) {
 }
 
 // whyUncovered returns "" if the journal demonstrably has every revocation from the backup onwards.
-func (r restore) whyUncovered(h head, d difference, installation hcp.Installation, isStoreOnly bool) string {
+func (r restore) whyUncovered(h head, d difference, installation hcp.Installation, wasRunning bool) string {
 	switch {
 	case r.previous.Freeze == r.freeze.ID && !r.previous.IsCovered:
 		return r.previous.Reason
@@ -169,9 +169,12 @@ func (r restore) whyUncovered(h head, d difference, installation hcp.Installatio
 		return "the revocation journal has a gap after the backup"
 	case len(d.missing) > 0:
 		return ""
+	case wasRunning && r.previous.Freeze == r.freeze.ID:
+		// The restore was covered, and the store still has all that this node has seen: the generation is that of a failover.
+		return ""
 	case !d.has[h.Sum]:
 		return "the revocation journal ends before the backup"
-	case !isStoreOnly:
+	case !r.freeze.StoreOnly:
 		return "the revocation journal is no newer than the database, so both may have been rolled back together"
 	}
 	return ""
@@ -216,7 +219,7 @@ func (j *Journal) coverageOf(ctx context.Context, h head, d difference, r restor
 	installation, _, err := persistence.ReadInstallation(ctx, j.Store)
 	coverage := r.previous
 	coverage.Freeze, coverage.Generation = r.freeze.ID, r.generation
-	coverage.Reason = r.whyUncovered(h, d, installation, j.IsStoreOnly(r.freeze))
+	coverage.Reason = r.whyUncovered(h, d, installation, j.hasStarted)
 	coverage.IsCovered = coverage.Reason == ""
 	if coverage.IsCovered {
 		last := d.entries[len(d.entries)-1]

@@ -42,7 +42,7 @@ type Source struct {
 }
 
 type recordSource struct {
-	describe func(body []byte) (State, error)
+	describe func(persistence.Record) (State, error)
 	// narrow returns nil if the body stays as it is.
 	narrow func(body []byte, revoked Revoked) ([]byte, error)
 	// create returns a record to hold the limits of an object that the store lacks. It may be nil.
@@ -52,9 +52,9 @@ type recordSource struct {
 // Records declares a kind of record with the body T. narrow applies what has been revoked, and must never allow more.
 func Records[T any](kind persistence.RecordKind, describe func(T) State, narrow func(*T, Revoked)) Source {
 	return Source{name: string(kind), records: &recordSource{
-		describe: func(body []byte) (State, error) {
+		describe: func(r persistence.Record) (State, error) {
 			var value T
-			err := json.Unmarshal(body, &value)
+			err := json.Unmarshal(r.Body, &value)
 			return describe(value), err
 		},
 		narrow: func(body []byte, revoked Revoked) ([]byte, error) {
@@ -69,6 +69,25 @@ func Records[T any](kind persistence.RecordKind, describe func(T) State, narrow 
 			}
 			return nil, nil
 		},
+	}}
+}
+
+// itemBody is the limit of a record that restricts as a whole. Its value is the record's body.
+const itemBody = "body"
+
+// Latest declares a kind of record without a name or a parent, of which each version revokes the one before it.
+func Latest(kind persistence.RecordKind) Source {
+	return Source{name: string(kind), records: &recordSource{
+		describe: func(r persistence.Record) (State, error) {
+			return State{Object: r.ID, Limits: map[string]string{itemBody: string(r.Body)}}, nil
+		},
+		narrow: func(body []byte, revoked Revoked) ([]byte, error) {
+			if revoked[itemBody] == string(body) {
+				return nil, nil
+			}
+			return []byte(revoked[itemBody]), nil
+		},
+		create: func(id, _ string) (persistence.Record, bool) { return persistence.Record{Kind: kind, ID: id}, true },
 	}}
 }
 
@@ -129,7 +148,7 @@ func (s Source) changesOfRecord(ctx context.Context, store persistence.Catalogue
 	if r.Version > 0 {
 		stored, exists, err := readRecord(ctx, store, r.Kind, r.ID)
 		if exists {
-			before, err = s.records.describe(stored.Body)
+			before, err = s.records.describe(stored)
 		}
 		if err != nil {
 			return nil, err
@@ -137,7 +156,7 @@ func (s Source) changesOfRecord(ctx context.Context, store persistence.Catalogue
 	}
 	if !r.Delete {
 		var err error
-		if after, err = s.records.describe(r.Body); err != nil {
+		if after, err = s.records.describe(r.Record); err != nil {
 			return nil, err
 		}
 	}

@@ -91,7 +91,11 @@ func (j *Journal) share(ctx context.Context, h *head) error {
 	}
 	var c persistence.Commit
 	if cloud.IsHome() {
-		changes := slices.Clone(h.Unshared)
+		changes := slices.DeleteFunc(slices.Clone(h.Unshared), func(c region.Change) bool { return c.Kind == region.RecordState })
+		var regions []region.Region
+		if len(changes) < len(h.Unshared) { // A region was removed.
+			regions = cloud.Regions
+		}
 		for i, name := range changes {
 			record, exists, err := readRecord(ctx, j.Store, name.Kind, name.ID)
 			if err != nil {
@@ -101,7 +105,7 @@ func (j *Journal) share(ctx context.Context, h *head) error {
 				changes[i] = region.ChangeOf(record)
 			}
 		}
-		_, c.Records = cloud.Append(cloud.Next(changes, nil))
+		_, c.Records = cloud.Append(cloud.Next(changes, regions))
 	}
 	h.Unshared = nil
 	return j.commitHead(ctx, h, c)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/region"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -11,12 +12,13 @@ import (
 // AtResume returns the changes that belong in the commit that ends observe mode, and the operator's warnings about them.
 // Unless the journal covers the restore, they go on withholding what exists now, and disable self-service access,
 // which may have been disabled after the backup.
-func AtResume(ctx context.Context, store persistence.Catalogue, now time.Time) ([]persistence.RecordChange, []string, error) {
+func AtResume(ctx context.Context, store persistence.Store, kinds kind.Registry, now time.Time,
+) ([]persistence.RecordChange, []string, error) {
 	withheld, err := ReadWithheld(ctx, store)
 	if err != nil || !withheld.IsUncovered() {
 		return nil, nil, err
 	}
-	grants, err := withheld.List(ctx, store, now)
+	grants, err := withheld.ListAll(ctx, store, kinds, now)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -30,10 +32,10 @@ func AtResume(ctx context.Context, store persistence.Catalogue, now time.Time) (
 	}
 	withheld.Since, withheld.ConfirmedFor = now, ""
 	withheld.Uncovered++
-	changes := []persistence.RecordChange{withheld.Keep(grants)}
+	changes := []persistence.RecordChange{withheld.KeepAll(grants)}
 	var warnings []string
 	if len(grants) > 0 {
-		warnings = append(warnings, "the backup's roles, access keys and event consumers are withheld; review them with hcpctl system withheld")
+		warnings = append(warnings, "the backup's roles, access keys and other grants are withheld; review them with hcpctl system withheld")
 	}
 	if setting.Enabled && cloud.CheckWritable() == nil { // Otherwise another region has the current setting.
 		setting.Enabled = false

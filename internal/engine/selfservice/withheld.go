@@ -17,11 +17,13 @@ const recordWithheld persistence.RecordKind = "withheld_access"
 
 const withheldID = "withheld-access"
 
-// Withheld says which role bindings, access keys and event consumers grant nothing.
+// Withheld says which role bindings, access keys, event consumers and resources grant nothing.
 type Withheld struct {
 	// IDs are those that existed when observe mode ended, and that no operator has applied since.
-	IDs   map[string]bool `json:"ids"`
-	Since time.Time       `json:"since"`
+	IDs map[string]bool `json:"ids"`
+	// Resources are the same for the kinds with kind.Definition.Grants.
+	Resources map[string]bool `json:"resources,omitempty"`
+	Since     time.Time       `json:"since"`
 	// Uncovered counts the restores that have ended without a journal, for services that withhold their own data.
 	Uncovered int `json:"uncovered,omitempty"`
 	// ConfirmedFor is the restore during which this region has caught up with the home region.
@@ -90,7 +92,7 @@ func (w Withheld) CheckKey(id string) error {
 		WithHint("ask an operator to end observe mode and run hcpctl system apply-withheld " + id + ", or use a new key")
 }
 
-// Keep returns the change after which only these grants are withheld.
+// Keep returns the change after which, of the grants that List returns, only these are withheld.
 func (w Withheld) Keep(grants []Grant) persistence.RecordChange {
 	w.IDs = map[string]bool{}
 	for _, g := range grants {
@@ -107,7 +109,7 @@ const (
 	KindConsumer = "event-consumer"
 )
 
-// Grant is a role binding, an access key or an event consumer that is withheld.
+// Grant is a role binding, an access key, an event consumer or a resource that is withheld.
 type Grant struct {
 	ID      string
 	Kind    string
@@ -115,6 +117,8 @@ type Grant struct {
 	Project hcp.ProjectID
 	// Permission describes what it would allow.
 	Permission string
+
+	isResource bool
 }
 
 // List returns the withheld grants that still exist and have not expired.

@@ -110,8 +110,7 @@ func (f *File) Create(content []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = tmp.Write(content)
-	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err == nil {
+	if err = writeAndClose(tmp, content); err == nil {
 		err = os.Link(tmp.Name(), f.path)
 	}
 	_ = os.Remove(tmp.Name())
@@ -182,6 +181,25 @@ func WriteFile(path string, content []byte, privacy Privacy) error {
 	}
 	defer f.Unlock()
 	return f.Write(content, privacy)
+}
+
+// CreateInPlace writes a new file with mode 0600, or fails with fs.ErrExist. Unlike File.Create, it needs neither locks nor hard
+// links, which the file systems of many removable disks lack. In return, a crash can leave a part of the file.
+func CreateInPlace(path string, content []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := writeAndClose(f, content); err != nil {
+		_ = os.Remove(path) // The first error is the cause.
+		return err
+	}
+	return syncDir(filepath.Dir(path))
+}
+
+func writeAndClose(f *os.File, content []byte) error {
+	_, err := f.Write(content)
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // Replace moves a finished file over the one at path. Both must be on one file system.

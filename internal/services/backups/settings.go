@@ -36,4 +36,6 @@ func OwnDisabled() config.Option[bool] {
 // OwnBackupMonitor finds what endangers the recovery of HCP itself.
 type OwnBackupMonitor interface {
 	OwnBackupAttention(context.Context) ([]v1.Attention, error)
+	// CheckOwnBackupsEnabled fails if a request for a backup would never be served.
+	CheckOwnBackupsEnabled() error
 }

@@ -18,3 +18,13 @@ const (
 func firstUnusedNumber(createdAt, by time.Time) int {
 	return numbersAhead + 1 + int(max(by.Sub(createdAt), 0)/numberEvery)
 }
+
+// nextNumber returns the number of the next version of a resource that the backup had, given the one that follows its last.
+// The skip counts from the present if that is later than the resume, whose clock may have been behind.
+func (r Restore) nextNumber(following int, createdAt, now time.Time) int {
+	atResume := firstUnusedNumber(createdAt, r.At)
+	if following >= atResume {
+		return following
+	}
+	return max(atResume, firstUnusedNumber(createdAt, now))
+}

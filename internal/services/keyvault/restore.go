@@ -74,7 +74,8 @@ func ReadRestore(ctx context.Context, store persistence.Catalogue) (r Restore, _
 
 func (r Restore) isReviewed() bool { return !r.isObserving && r.review.ResumedAt.Equal(r.At) }
 
-// had reports whether the backup had a resource. Nothing can be created in observe mode.
+// had reports whether the backup had a resource. Nothing can be created in observe mode, and the resume is dated
+// after all that the store has, even if the clock is behind.
 func (r Restore) had(m resource.Meta) bool { return r.isObserving || m.CreatedAt.Before(r.At) }
 
 // Doubts reports whether a resource is from the backup, and no operator has reviewed that yet.

@@ -111,7 +111,7 @@ func readHistory(ctx context.Context, env kind.Env, k Key) (h history, err error
 	}
 	h.next, h.isRestored = lastNumber(h.versions)+1, !restore.At.IsZero()
 	if restore.had(k.Meta) {
-		h.next = max(h.next, firstUnusedNumber(firstCreatedAt(k), restore.At))
+		h.next = restore.nextNumber(h.next, firstCreatedAt(k), env.Now)
 	}
 	h.maySkip, err = maySkipNumbers(ctx, env)
 	return h, err

@@ -102,7 +102,7 @@ func prepareSecret(ctx context.Context, s *Secret, env kind.Env) error {
 	case s.Stored != nil && s.Stored.CASRequired && s.Spec.CASRequired:
 		return errCASRequired
 	case s.Stored != nil:
-		if err := skipLostVersions(ctx, s, env.Store); err != nil {
+		if err := skipLostVersions(ctx, s, env); err != nil {
 			return err
 		}
 	}
@@ -122,7 +122,7 @@ func put(ctx context.Context, s *Secret, env kind.Env) error {
 		return hcp.Errorf(hcp.CodePreconditionFailed, "version_moved", "the latest version of the secret is %d, not %d", latest, args.IfVersion).
 			WithHint("read the latest version, and repeat your change on it").WithDetail("latest_version", latest)
 	}
-	if err := skipLostVersions(ctx, s, env.Store); err != nil {
+	if err := skipLostVersions(ctx, s, env); err != nil {
 		return err
 	}
 	return addVersion(s, env, args.Value, args.ValueBase64)

@@ -81,10 +81,10 @@ func addVersion(s *Secret, env kind.Env, text, encoded string) error {
 
 // skipLostVersions keeps a new version from taking the number of one that a restore has lost, which a client may have pinned
 // or may send as if_version.
-func skipLostVersions(ctx context.Context, s *Secret, store persistence.Store) error {
-	restore, err := ReadRestore(ctx, store)
+func skipLostVersions(ctx context.Context, s *Secret, env kind.Env) error {
+	restore, err := ReadRestore(ctx, env.Store)
 	if err == nil && restore.had(s.Meta) {
-		s.Status.LatestVersion = max(s.Status.LatestVersion, firstUnusedNumber(s.CreatedAt, restore.At)-1)
+		s.Status.LatestVersion = restore.nextNumber(s.Status.LatestVersion+1, s.CreatedAt, env.Now) - 1
 	}
 	return err
 }

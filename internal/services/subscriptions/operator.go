@@ -22,6 +22,7 @@ func OperatorKind() kind.Kind {
 		Actions:   actions("ops.operator_subscription."),
 		Example:   Spec{Target: "https://hooks.example.org/hcp", EventTypes: []string{"security.alert", "cluster.*"}},
 		Admit:     admit,
+		Grants:    grants,
 		AlsoNeeds: func(_, _ Spec) []string { return []string{"ops.event.read"} },
 	})
 }

@@ -17,6 +17,8 @@ const Name = "subscription"
 
 const webhook = "webhook"
 
+const grants = "events for its target"
+
 // Spec is what users set.
 type Spec struct {
 	Channel    string            `json:"channel,omitempty" kind:"immutable,column,default=webhook" enum:"webhook,email,sms" doc:"How notifications are delivered. Defaults to webhook"`
@@ -40,6 +42,7 @@ func Kind() kind.Kind {
 		Example:      Spec{Target: "https://hooks.example.org/hcp", EventTypes: []string{"vm.*", "job.failed"}},
 		DefaultLimit: 20,
 		Admit:        admit,
+		Grants:       grants,
 	})
 }
 

@@ -11,6 +11,7 @@ import type { Login } from "@/session/signed-in";
 import { opsWorkspace, WorkspaceContext, type Workspace } from "@/session/workspace";
 import { capitalize } from "@/ui/format";
 import { NotFound } from "@/ui/page";
+import { BackupsPage } from "./backups";
 import { FlavorsPage, ImagesPage, ZonesPage } from "./catalog";
 import { ClusterPage, ClustersPage } from "./clusters";
 import { HostsPage } from "./hosts";
@@ -30,6 +31,7 @@ function navOf(workspace: Workspace): NavGroup[] {
       links: [
         ["System status", ""],
         ["Unhealthy resources", "/unhealthy", "ops.system.read"],
+        ["System backups", "/system-backups", "ops.system.read"],
         ["Jobs", "/jobs", "ops.job.read"],
         ["Audit log", "/audit", "ops.audit.read"],
       ],
@@ -70,6 +72,7 @@ export function OpsRoutes({ me, kinds, hasEnded }: Login): ReactNode {
         <Switch>
           <Route path="/ops" component={StatusPage} />
           <Route path="/ops/unhealthy" component={UnhealthyPage} />
+          <Route path="/ops/system-backups" component={BackupsPage} />
           <Route path="/ops/jobs" component={JobsPage} />
           <Route path="/ops/jobs/:id" component={JobPage} />
           <Route path="/ops/audit" component={AuditPage} />

@@ -14,7 +14,7 @@ import (
 // Area returns what the service adds to the API.
 func Area(s *rest.Server) rest.Area {
 	return rest.Area{
-		Routes: slices.Concat(backupRoutes(s.Kinds), backupScheduleRoutes(s.Kinds), backupTargetRoutes()),
+		Routes: slices.Concat(backupRoutes(s.Kinds), backupScheduleRoutes(s.Kinds), backupTargetRoutes(), systemBackupRoutes()),
 		Before: map[string]string{"backups.restore": "graph.get"},
 		Amend:  rest.Limit("", "backup_schedules.update"), // Its selector and retention affect other VMs and their backups.
 		Conditions: map[string]rest.ConditionFinder{

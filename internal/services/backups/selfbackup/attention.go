@@ -8,6 +8,7 @@ import (
 	"time"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 )
 
 // OwnBackupAttention implements backups.OwnBackupMonitor.
@@ -19,12 +20,37 @@ func (k *Keeper) OwnBackupAttention(ctx context.Context) ([]v1.Attention, error)
 	if k.hasExported(s.keyID) {
 		s.ExportedKeys = append(s.ExportedKeys, s.keyID)
 	}
-	list := k.policy.attention(s)
+	inventory, err := ReadInventory(ctx, k.Store)
+	if err != nil {
+		return nil, err
+	}
+	list := append(k.policy.attention(s), heldTrouble(inventory.View().Backups)...)
 	if fault := k.mirrorFault.Load(); fault != nil && *fault != "" {
 		list = append(list, warning("revocations_not_copied", "this node cannot copy its journal of revocations to the backup target: "+*fault,
 			"repair the target; until then, a restore from it would bring back access that is revoked now"))
 	}
 	return list, nil
+}
+
+// CheckOwnBackupsEnabled implements backups.OwnBackupMonitor.
+func (k *Keeper) CheckOwnBackupsEnabled() error {
+	if !k.policy.isDisabled {
+		return nil
+	}
+	return hcp.Errorf(hcp.CodeConflict, "hcp_backup_disabled", "HCP does not back itself up").
+		WithHint("remove the setting backup.disabled, or run hcpd backup create on a node")
+}
+
+func heldTrouble(all []v1.SystemBackup) []v1.Attention {
+	held := slices.DeleteFunc(all, func(b v1.SystemBackup) bool { return b.State != v1.SystemBackupHeld })
+	if len(held) == 0 {
+		return nil
+	}
+	item := warning("hcp_backups_held", "HCP holds backups of itself that its database does not know, such as "+held[0].Name+
+		"; after a restore, they may have the only copy of later keys and secrets",
+		"list them with hcpctl system backup list, and remove those that you no longer need with hcpctl system backup delete")
+	item.Subject, item.Count = held[0].Name, len(held)
+	return []v1.Attention{item}
 }
 
 func warning(reason, message, hint string) v1.Attention {

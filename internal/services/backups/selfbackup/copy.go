@@ -38,11 +38,12 @@ func (k *Keeper) archive(ctx context.Context, targetID string) (backuptarget.Arc
 }
 
 // keepCopy leaves the last good copy in s.Copy, also if it fails. The store goes first and counts at once, because an
-// archive that has no room for an image must still have the tenants' keys.
+// archive that has no space for an image must still have the tenants' keys.
 func (k *Keeper) keepCopy(ctx context.Context, s *situation) error {
 	t, dir := s.target, filepath.Join(k.dir, s.Local.Name)
 	wanted := t.ID + t.Endpoint + s.Local.Name
-	if k.inspected == wanted && s.Copy.Name == s.Local.Name && s.Copy.Error == "" && !k.isInspectionDue() {
+	hasDeleted := slices.ContainsFunc(s.Copies, func(f found) bool { return f.IsDeleted })
+	if k.inspected == wanted && s.Copy.Name == s.Local.Name && s.Copy.Error == "" && !hasDeleted && !k.isInspectionDue() {
 		return nil
 	}
 	head, err := backup.ReadHead(filepath.Join(dir, StoreFile))
@@ -60,6 +61,11 @@ func (k *Keeper) keepCopy(ctx context.Context, s *situation) error {
 		return err
 	} else if isNew {
 		s.Copy = result{CheckedAt: s.now}
+	}
+	if hasDeleted { // A full target needs that space for the next copy.
+		if err := k.prune(ctx, a, *s); err != nil {
+			return err
+		}
 	}
 	files, err := a.Files(ctx)
 	if err != nil {
@@ -133,17 +139,35 @@ func check(ctx context.Context, a backuptarget.Archive, s *situation) error {
 	return nil
 }
 
-// prune removes the expired backups, and then the files that no backup needs.
-func (k *Keeper) prune(ctx context.Context, a backuptarget.Archive, s situation) error {
+// removeLabels removes those of the expired and the deleted backups, and records and returns the others.
+func (k *Keeper) removeLabels(ctx context.Context, a backuptarget.Archive, s situation) (map[string]label, error) {
 	labels, err := readLabels(ctx, a)
-	if err != nil || s.Local.Flaw != "" { // See expire.
-		return err
+	if err != nil {
+		return nil, err
 	}
-	for _, name := range expiredCopies(k.policy, labels, s) {
+	own := maps.Clone(labels)
+	maps.DeleteFunc(own, func(name string, _ label) bool { return s.isHeld(name) || s.isDeleted(name) })
+	var expired []string
+	if s.Local.Flaw == "" { // See expire.
+		expired = expiredCopies(k.policy, own, s)
+	}
+	for name := range labels {
+		if !s.isDeleted(name) && !slices.Contains(expired, name) {
+			continue
+		}
 		if err := a.Notes(labelFolder).Remove(ctx, name); err != nil {
-			return err
+			return nil, err
 		}
 		delete(labels, name)
+	}
+	return labels, k.update(ctx, func(stored *state) { stored.setCopies(labels) })
+}
+
+// prune removes the expired and the deleted backups, and then the files that no backup needs.
+func (k *Keeper) prune(ctx context.Context, a backuptarget.Archive, s situation) error {
+	labels, err := k.removeLabels(ctx, a, s)
+	if err != nil {
+		return err
 	}
 	files, err := a.Files(ctx)
 	if err != nil {
@@ -158,7 +182,8 @@ func (k *Keeper) prune(ctx context.Context, a backuptarget.Archive, s situation)
 		}
 	}
 	for name := range files {
-		if timeOf(name).Before(s.Local.At) { // Another node may have become the leader, and be sending a newer one.
+		// Another node may have become the leader, and be sending a newer one.
+		if timeOf(name).Before(s.Local.At) || s.isDeleted(name) {
 			err = cmp.Or(err, a.Remove(ctx, name))
 		}
 	}

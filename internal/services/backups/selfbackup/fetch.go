@@ -159,6 +159,29 @@ type Journal struct {
 	CurrentAt time.Time
 }
 
+// journalSlack allows for the time between two confirmations, and for an operator who knows the time of a failure only roughly.
+const journalSlack = 5 * confirmEvery
+
+// IsStale reports whether the journal may lack revocations, given when HCP last ran. That time is zero if the operator has not
+// given it, which is enough only for a journal that was confirmed just now.
+func (j Journal) IsStale(failedAt, now time.Time) (bool, error) {
+	confirmed := j.CurrentAt.UTC().Format(time.RFC3339)
+	switch {
+	case len(j.Files) == 0:
+		return false, nil
+	case failedAt.IsZero() && now.Sub(j.CurrentAt).Abs() > journalSlack:
+		return false, hcp.Errorf(hcp.CodeConflict, "failure_time_needed",
+			"the target's journal of revocations was last confirmed at %s, and is incomplete if hcpd ran after that", confirmed).
+			WithHint("add --failed-at with the time when the last hcpd stopped, from your monitoring; if you do not know it, use --failed-at unknown")
+	case failedAt.IsZero():
+		return false, nil
+	case j.CurrentAt.Sub(failedAt) > journalSlack:
+		return false, hcp.Errorf(hcp.CodeConflict, "failure_time_wrong", "hcpd was still running at %s, which is after --failed-at", confirmed).
+			WithHint("check the time and its zone, and that no hcpd is still running; or use --failed-at unknown")
+	}
+	return failedAt.Sub(j.CurrentAt) > journalSlack, nil
+}
+
 // Journal reads the whole journal.
 func (c Copy) Journal(ctx context.Context) (j Journal, _ error) {
 	notes := c.archive.SealedNotes(journalFolder)

@@ -22,7 +22,7 @@ const journalFolder = "revocations"
 const currentNote = "current"
 
 // confirmEvery is how often a node whose journal has not changed renews that note.
-const confirmEvery = 10 * time.Minute
+const confirmEvery = time.Minute
 
 // mirrored is what this process has last copied.
 type mirrored struct {

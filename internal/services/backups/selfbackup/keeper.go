@@ -10,7 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -54,6 +54,10 @@ type Keeper struct {
 	backupRetry retry
 	// unrecorded is the last backup while the store refuses to record it.
 	unrecorded *result
+	// requests is that of the state at the last look. A new one ends the pause after a failure.
+	requests int
+	// surveying keeps an older list of the directory from replacing a newer one.
+	surveying sync.Mutex
 
 	copyRetry   retry
 	inspectedAt time.Duration // when this process last found the copy complete
@@ -94,6 +98,7 @@ func (k *Keeper) Start(isLeader func() bool) (stop func()) {
 	stops := []func(){
 		start("failed to back up HCP", isLeader, k.BackUp),
 		start("failed to copy the backup of HCP", isLeader, k.Copy),
+		start("failed to list the backups of HCP", nil, k.Survey),
 		start("failed to copy the journal of revocations", nil, k.MirrorJournal),
 		start("failed to record the export of the master key", nil, k.RecordExport),
 	}
@@ -114,7 +119,7 @@ type situation struct {
 	keyID string
 
 	isObserving bool
-	// isSample says that this is the world of hcpd --dev, whose further nodes need not have that flag.
+	// isSample says that this node runs with --dev.
 	isSample bool
 }
 
@@ -130,8 +135,7 @@ func (k *Keeper) look(ctx context.Context) (s situation, _ error) {
 	if len(targets) > 0 && !targets[0].IsSimulated() && !targets[0].IsClosed() {
 		s.target = &targets[0]
 	}
-	isReal := func(t backuptarget.Target) bool { return !t.IsSimulated() }
-	s.isSample = k.Config.Dev || len(targets) > 0 && !slices.ContainsFunc(targets, isReal)
+	s.isSample = k.Config.Dev
 	s.now, s.isObserving = k.Clock.Now(), hcp.Freezes(freezes).Observing() != nil
 	dataKeys, err := k.Store.FindRingKey(ctx, secrets.DataKeys)
 	if err != nil {
@@ -146,15 +150,21 @@ func (k *Keeper) look(ctx context.Context) (s situation, _ error) {
 
 // mayWork is false in observe mode, because a restored store must not displace newer backups.
 func (k *Keeper) mayWork(s situation) bool {
-	isEarly := s.isSample && k.Clock.Mono()-k.startedAt < min(sampleDelay, k.policy.interval)
+	isEarly := s.isSample && s.Requests == 0 && k.Clock.Mono()-k.startedAt < min(sampleDelay, k.policy.interval)
 	return !k.policy.isDisabled && !s.isObserving && !isEarly
 }
 
 // BackUp creates a local backup if one is due, and applies the retention.
 func (k *Keeper) BackUp(ctx context.Context) error {
 	s, err := k.look(ctx)
-	if err != nil || !k.mayWork(s) || !k.backupRetry.isDue(k.Clock.Mono()) {
+	if err != nil || !k.mayWork(s) {
 		return err
+	}
+	if s.Requests != k.requests {
+		k.requests, k.backupRetry = s.Requests, retry{}
+	}
+	if !k.backupRetry.isDue(k.Clock.Mono()) {
+		return nil
 	}
 	if k.unrecorded != nil {
 		s.Local, k.unrecorded = *k.unrecorded, nil
@@ -162,7 +172,7 @@ func (k *Keeper) BackUp(ctx context.Context) error {
 	err = k.keepLocal(ctx, &s)
 	k.backupRetry.note(k.Clock.Mono(), err)
 	s.Local = s.Local.ended(err)
-	recordErr := k.update(ctx, func(stored *state) { stored.Local = s.Local })
+	recordErr := k.recordLocals(ctx, func(stored *state) { stored.Local = s.Local })
 	if recordErr != nil {
 		k.unrecorded = &s.Local
 	}

@@ -34,13 +34,13 @@ type calendar struct {
 func (c *calendar) Now() time.Time      { return noon.Add(c.passed) }
 func (c *calendar) Mono() time.Duration { return c.passed }
 
-// world is a keeper on a real store, whose disk has room for a number of backups.
+// world is a keeper on a real store, whose disk has space for a number of backups.
 type world struct {
 	*Keeper
-	t    *testing.T
-	time *calendar
-	key  *secrets.KeyFile
-	room int
+	t        *testing.T
+	time     *calendar
+	key      *secrets.KeyFile
+	capacity int
 
 	annexFault error
 }
@@ -53,7 +53,7 @@ func (w *world) must(err error) {
 }
 
 func newWorld(t *testing.T) *world {
-	w, data := &world{t: t, time: &calendar{Clock: clock.Real()}, room: 100}, t.TempDir()
+	w, data := &world{t: t, time: &calendar{Clock: clock.Real()}, capacity: 100}, t.TempDir()
 	database := filepath.Join(data, "hcp.db")
 	store, err := sqlite.Open(t.Context(), sqlite.Config{Path: database, NoSync: true})
 	w.must(err)
@@ -79,7 +79,7 @@ func newWorld(t *testing.T) *world {
 			return errors.Join(err, from.Close())
 		},
 		FreeSpace: func(string) (Space, error) {
-			if present, _ := w.present(); len(present) >= w.room {
+			if present, _ := w.present(); len(present) >= w.capacity {
 				return Space{}, nil
 			}
 			return Space{Free: 1 << 40}, nil
@@ -132,13 +132,13 @@ func TestTheLastGoodBackupSurvivesAFullDiskAndObserveMode(t *testing.T) {
 	}
 	w.expectLocal(2, 3)
 
-	w.room = 1
+	w.capacity = 1
 	if err := w.nextDay(); hcp.AsError(err).Reason != reasonDiskFull || !w.reports("hcp_backup_failing") {
 		t.Errorf("a full disk gives %v, and the status must report it", err)
 	}
 	w.expectLocal(3)
 
-	w.room = 100
+	w.capacity = 100
 	w.must(w.nextDay())
 	w.expectLocal(3, 5)
 	if w.reports("hcp_backup_failing") {

@@ -25,6 +25,8 @@ type label struct {
 	// DataKeys are wrapped with the master key, as in the store, and Password is sealed with them.
 	DataKeys []byte `json:"data_keys"`
 	Password []byte `json:"password"`
+	// Bytes is the size of the backup without its image files.
+	Bytes int64 `json:"bytes,omitempty"`
 	// Images are the names of the files that the backup needs.
 	Images []string `json:"images,omitempty"`
 }
@@ -38,7 +40,7 @@ func (k *Keeper) putLabel(ctx context.Context, a backuptarget.Archive, of result
 	if err != nil {
 		return err
 	}
-	l := label{Release: head.Release}
+	l := label{Release: head.Release, Bytes: k.examine(of.Name).Bytes}
 	for _, image := range head.Images {
 		l.Images = append(l.Images, image.Name)
 	}

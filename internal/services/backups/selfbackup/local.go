@@ -40,7 +40,7 @@ func (k *Keeper) present() (names []string, _ error) {
 
 // keepLocal leaves the last good backup in s.Local, also if it fails.
 func (k *Keeper) keepLocal(ctx context.Context, s *situation) error {
-	if err := k.yieldSpace(s.Local.Name); err != nil {
+	if err := k.yieldSpace(s.state); err != nil {
 		return err
 	}
 	present, err := k.present()
@@ -55,7 +55,7 @@ func (k *Keeper) keepLocal(ctx context.Context, s *situation) error {
 		return nil
 	}
 	err = k.guarded(ctx, func(ctx context.Context) error { return k.addImages(ctx, s.Local.Name) })
-	return cmp.Or(err, k.expire(*s))
+	return cmp.Or(err, k.expire(*s), k.forgetLostNodes(ctx, s.now))
 }
 
 // expire keeps everything while the last backup lacks the messages, which only the older ones may have then.
@@ -64,7 +64,7 @@ func (k *Keeper) expire(s situation) error {
 	if err != nil || s.Local.Flaw != "" {
 		return err
 	}
-	for _, name := range k.policy.expired(present, s.now) {
+	for _, name := range k.policy.expired(slices.DeleteFunc(present, s.isHeld), s.now) {
 		err = cmp.Or(err, k.remove(name))
 	}
 	return err
@@ -76,14 +76,15 @@ func (k *Keeper) guarded(ctx context.Context, work func(context.Context) error) 
 
 func (k *Keeper) remove(name string) error { return os.RemoveAll(filepath.Join(k.dir, name)) }
 
-// yieldSpace gives up the oldest backup when something else has filled the disk. It spares the newest and the recorded
-// one, which differ after a restore.
-func (k *Keeper) yieldSpace(recorded string) error {
+// yieldSpace gives up the oldest backup when something else has filled the disk. It spares the held ones, the newest of the
+// others, and the recorded one, which differs from that after a restore.
+func (k *Keeper) yieldSpace(s state) error {
 	if space, err := k.FreeSpace(k.dir); err != nil || !space.IsLow() {
 		return nil // The directory need not exist yet.
 	}
 	present, err := k.present()
-	older := slices.DeleteFunc(present[:max(len(present)-1, 0)], func(name string) bool { return name == recorded })
+	present = slices.DeleteFunc(present, s.isHeld)
+	older := slices.DeleteFunc(present[:max(len(present)-1, 0)], func(name string) bool { return name == s.Local.Name })
 	if err != nil || len(older) == 0 {
 		return err
 	}
@@ -94,6 +95,7 @@ func (k *Keeper) yieldSpace(recorded string) error {
 // write falls back to the store alone, so that damaged messages, or too many, do not leave the tenants' keys without a backup.
 func (k *Keeper) write(ctx context.Context, s *situation) error {
 	name := nameAt(s.now)
+	_ = k.update(ctx, func(stored *state) { stored.begin(name) }) // A store that refuses writes needs a backup all the more.
 	try := func(withAnnexes bool) error {
 		return k.guarded(ctx, func(ctx context.Context) error { return k.writeAs(ctx, name, withAnnexes) })
 	}
@@ -101,9 +103,9 @@ func (k *Keeper) write(ctx context.Context, s *situation) error {
 	if first != nil && (ctx.Err() != nil || try(false) != nil) {
 		return first
 	}
-	s.Local = result{Name: name, At: s.now, Place: k.Config.Node, KeyID: s.keyID}
+	s.Local = result{Name: name, At: s.now, Place: k.Config.Node, KeyID: s.keyID, Requests: s.Requests}
 	if first != nil {
-		s.Local.Flaw = "the last one lacks the messages of queues: " + describe(first)
+		s.Local.Flaw = "the backup lacks the messages of queues: " + describe(first)
 	}
 	if s.target != nil {
 		s.Local.Target = s.target.ID
@@ -113,19 +115,25 @@ func (k *Keeper) write(ctx context.Context, s *situation) error {
 }
 
 func (k *Keeper) writeAs(ctx context.Context, name string, withAnnexes bool) error {
-	unfinished := filepath.Join(k.dir, unfinishedDir)
-	if err := errors.Join(os.RemoveAll(unfinished), os.Mkdir(unfinished, 0o700)); err != nil {
+	return inScratch(k.dir, func(file, scratch string) error {
+		if err := k.Write(ctx, file, scratch, withAnnexes); err != nil {
+			return err
+		}
+		if err := os.MkdirAll(filepath.Join(k.dir, name), 0o700); err != nil {
+			return err
+		}
+		return atomicfile.Replace(filepath.Join(k.dir, name, StoreFile), file)
+	})
+}
+
+// inScratch gives write a file in an empty directory below dir, and then removes whatever it has not moved away.
+func inScratch(dir string, write func(file, scratch string) error) error {
+	scratch := filepath.Join(dir, unfinishedDir)
+	if err := errors.Join(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(unfinished) }() // The next backup tries again.
-	file := filepath.Join(unfinished, StoreFile)
-	if err := k.Write(ctx, file, unfinished, withAnnexes); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Join(k.dir, name), 0o700); err != nil {
-		return err
-	}
-	return atomicfile.Replace(filepath.Join(k.dir, name, StoreFile), file)
+	defer func() { _ = os.RemoveAll(scratch) }() // The next backup tries again.
+	return write(filepath.Join(scratch, StoreFile), scratch)
 }
 
 // addImages completes a backup. One image that cannot be read does not keep the others out.

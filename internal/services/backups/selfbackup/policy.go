@@ -30,7 +30,7 @@ func (p policy) isDue(s situation, node string, present []string) bool {
 	switch age := s.now.Sub(last.At); {
 	case slices.Contains(present, nameAt(s.now)):
 		return false
-	case last.Place != node || !slices.Contains(present, last.Name):
+	case s.isRequested() || last.Place != node || !slices.Contains(present, last.Name):
 		return true
 	case age < 0 || age >= p.interval:
 		return true
@@ -43,9 +43,11 @@ func (p policy) isDue(s situation, node string, present []string) bool {
 // neither a wrong clock nor a burst of backups can displace the history.
 func (p policy) expired(names []string, now time.Time) []string {
 	past := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return timeOf(name).After(now) })
-	return slices.DeleteFunc(past[:max(len(past)-p.keep, 0)], func(name string) bool {
-		return now.Sub(timeOf(name))/p.interval < time.Duration(p.keep)
-	})
+	return slices.DeleteFunc(past[:max(len(past)-p.keep, 0)], func(name string) bool { return !p.isOld(name, now) })
+}
+
+func (p policy) isOld(name string, now time.Time) bool {
+	return now.Sub(timeOf(name))/p.interval >= time.Duration(p.keep)
 }
 
 // isOverdue leaves time for the next backup to finish.

@@ -1,10 +1,10 @@
 package selfbackup
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"reflect"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -21,6 +21,14 @@ type state struct {
 	Copy  result `json:"copy"`
 	// ExportedKeys are the IDs of the master keys that hcpd key export has written.
 	ExportedKeys []string `json:"exported_keys,omitempty"`
+
+	// Locals are the backups on the nodes, and Copies those on the target of Copy.
+	Locals []found `json:"locals,omitempty"`
+	Copies []found `json:"copies,omitempty"`
+	// Begun has the names of the last attempts. Each is recorded before its snapshot, so that a backup knows itself.
+	Begun []string `json:"begun,omitempty"`
+	// Requests counts how often operators have asked for a backup.
+	Requests int `json:"requests,omitempty"`
 }
 
 // result describes the last good backup in one place, and the failure since then.
@@ -32,6 +40,8 @@ type result struct {
 	// Target is the ID of the default target at that time, and KeyID that of the master key.
 	Target string `json:"target,omitempty"`
 	KeyID  string `json:"key_id,omitempty"`
+	// Requests is that of the state when the backup began.
+	Requests int `json:"requests,omitempty"`
 	// CheckedAt is when all data on the target was last read.
 	CheckedAt time.Time `json:"checked_at,omitzero"`
 	// IsBesideStore says that the target is on the file system of the node's data directory.
@@ -39,6 +49,18 @@ type result struct {
 	// Flaw says what is wrong with that backup, and Error why the last attempt has failed.
 	Flaw  string `json:"flaw,omitempty"`
 	Error string `json:"error,omitempty"`
+}
+
+// isRequested reports whether an operator is waiting for a backup.
+func (s state) isRequested() bool { return s.Requests > s.Local.Requests }
+
+func (s state) encode() []byte {
+	body, _ := json.Marshal(s) // Strings and times always encode.
+	return body
+}
+
+func (s state) save(version int64) persistence.RecordChange {
+	return persistence.RecordChange{Record: persistence.Record{Kind: recordState, ID: stateID, Version: version, Body: s.encode()}}
 }
 
 func (r result) ended(err error) result {
@@ -80,13 +102,12 @@ func (k *Keeper) update(ctx context.Context, change func(*state)) error {
 		if err != nil {
 			return err
 		}
-		before := s
-		if change(&s); reflect.DeepEqual(s, before) {
+		before := s.encode()
+		change(&s)
+		if bytes.Equal(s.encode(), before) {
 			return nil
 		}
-		body, _ := json.Marshal(s) // Strings and times always encode.
-		record := persistence.Record{Kind: recordState, ID: stateID, Version: version, Body: body}
-		err = k.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{{Record: record}}})
+		err = k.Store.Commit(ctx, persistence.Commit{Records: []persistence.RecordChange{s.save(version)}})
 		if refusal, ok := persistence.RefusalOf(err); !ok || refusal.Kind != persistence.RefusedVersion {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/lotuscloud/hcp/persistence"
 )
 
-// withheldAccess is what is withheld of the roles, access keys and event consumers.
+// withheldAccess is what is withheld of the roles, access keys, event consumers and resources that grant access.
 type withheldAccess struct {
 	state  selfservice.Withheld
 	grants []selfservice.Grant
@@ -25,7 +25,7 @@ func allWithheld(s *rest.Server, c *rest.Call) (found []netsync.Withheld, access
 	if access.state, err = selfservice.ReadWithheld(c.Ctx, s.Store); err != nil {
 		return nil, access, err
 	}
-	if access.grants, err = access.state.List(c.Ctx, s.Store, c.Now()); err != nil {
+	if access.grants, err = access.state.ListAll(c.Ctx, s.Store, s.Kinds, c.Now()); err != nil {
 		return nil, access, err
 	}
 	for _, g := range access.grants {
@@ -49,5 +49,5 @@ func (a withheldAccess) release(c *rest.Call, selected []netsync.Withheld) ([]pe
 	if len(remaining) == len(a.grants) {
 		return nil, nil
 	}
-	return []persistence.RecordChange{a.state.Keep(remaining)}, c.AlsoNeeds("applying a role or an access key", auth.BindingWrite)
+	return []persistence.RecordChange{a.state.KeepAll(remaining)}, c.AlsoNeeds("applying a role or an access key", auth.BindingWrite)
 }

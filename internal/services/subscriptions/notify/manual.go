@@ -7,6 +7,7 @@ import (
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -45,6 +46,9 @@ func (s *Service) Redeliver(ctx context.Context, r resource.Resource, id string,
 func (s *Service) sendNow(ctx context.Context, r resource.Resource, d *v1.Delivery, isDryRun bool) (Sent, error) {
 	sub, err := s.decode(r)
 	if err != nil {
+		return Sent{}, err
+	}
+	if err := selfservice.CheckResource(ctx, s.Store, "subscription", r.Meta); err != nil {
 		return Sent{}, err
 	}
 	defer s.countManual(r.Project, -1)

@@ -18,6 +18,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/events/eventcatalog"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/services/subscriptions"
@@ -113,6 +114,8 @@ type subscription struct {
 	subscriptions.Status
 	types []hcp.EventType
 	state record[state]
+	// isWithheld holds the deliveries back as a suspension does, but the owner cannot end it. It is read with the state.
+	isWithheld bool
 }
 
 func (s *Service) decode(r resource.Resource) (*subscription, error) {
@@ -124,9 +127,14 @@ func (s *Service) decode(r resource.Resource) (*subscription, error) {
 
 func (s *Service) withState(ctx context.Context, r resource.Resource) (*subscription, error) {
 	sub, err := s.decode(r)
-	if err == nil {
-		sub.state, err = readRecord[state](ctx, s.Store, persistence.RecordSubscriptionState, r.ID)
+	if err != nil {
+		return sub, err
 	}
+	if sub.state, err = readRecord[state](ctx, s.Store, persistence.RecordSubscriptionState, r.ID); err != nil {
+		return sub, err
+	}
+	access, err := selfservice.ReadWithheld(ctx, s.Store)
+	sub.isWithheld = access.HasResource(r.ID)
 	return sub, err
 }
 

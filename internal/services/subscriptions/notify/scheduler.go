@@ -193,7 +193,7 @@ func (sc *scheduler) finish(l *lane, sub *subscription, err error) {
 	}
 	st := sub.state.value
 	l.sub, l.cursor, l.errors = sub, st.Cursor, 0
-	l.due, l.isFailing, l.isSuspended = now.Add(max(st.NextAttempt.Sub(now), 0)), st.Failure != "", st.Suspended != ""
+	l.due, l.isFailing, l.isSuspended = now.Add(max(st.NextAttempt.Sub(now), 0)), st.Failure != "", st.Suspended != "" || sub.isWithheld
 	if l.cursor >= sc.head && st.Pending == "" && !l.isChanged {
 		delete(sc.behind, l)
 	}

@@ -18,6 +18,8 @@ const maxBacklog = 1000
 
 const observing = "notifications wait until the operator ends observe mode"
 
+const withheld = "the subscription is withheld after a restore of HCP's database, until an operator runs hcpctl system apply-withheld"
+
 // Status tells how a subscription's deliveries are going. Any node can answer.
 func (s *Service) Status(ctx context.Context, r resource.Resource) (v1.SubscriptionStatus, error) {
 	sub, err := s.withState(ctx, r)
@@ -47,8 +49,8 @@ func (s *Service) Conditions(ctx context.Context, r resource.Resource) ([]hcp.Co
 // Explain returns the status as a sentence.
 func (s *Service) Explain(ctx context.Context, r resource.Resource) (string, error) {
 	status, err := s.Status(ctx, r)
-	if status.Reason == observing {
-		return observing, err
+	if status.Reason == observing || status.Reason == withheld {
+		return status.Reason, err
 	}
 	switch status.State {
 	case v1.SubscriptionDisabled:
@@ -87,6 +89,8 @@ func (s *Service) statusOf(ctx context.Context, sub *subscription) (v1.Subscript
 		return status, err
 	} else if isObserving && st.Suspended == "" {
 		status.Reason, status.NextAttemptAt = observing, nil
+	} else if sub.isWithheld {
+		status.State, status.Reason, status.NextAttemptAt = v1.SubscriptionSuspended, withheld, nil
 	}
 	status.Backlog, status.BacklogTruncated, err = s.backlog(ctx, sub)
 	return status, err

@@ -118,7 +118,7 @@ func (s *Service) nextDelivery(ctx context.Context, sub *subscription, end int64
 	case sub.Disabled:
 		st.Cursor = max(st.Cursor, end)
 		return nil, nil
-	case st.Suspended != "" || now.Before(st.NextAttempt):
+	case sub.isWithheld || st.Suspended != "" || now.Before(st.NextAttempt):
 		return nil, nil
 	case st.Pending != "":
 		d, err := s.Delivery(ctx, sub.ID, st.Pending)
