@@ -25,7 +25,7 @@ import (
 func (w *world) concrete(r api.Route, project, vm, job string) string {
 	values := map[string]string{"project": project, "vm": vm, "job": job, "image": "debian", "flavor": "small", "zone": "local", "cluster": string(w.cluster.ID),
 		"org": "acme", "scope": "project", "id": "demo", "binding": "none", "freeze": "frz_none"}
-	values["console"], values["region"] = "con_none", "us"
+	values["console"], values["region"], values["system_backup"] = "con_none", "us", "hcp-20261217T020000Z"
 	if id, made := w.prepared[r.ID]; made {
 		values["freeze"], values["image"], values["console"], values["binding"], values["job"] = id, id, id, id, id
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
@@ -151,7 +152,18 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 	}
 
 	l.expectCommand(hcp.ExitOK, l.installation, "backup", "list", "--target", nas)
-	l.expectCommand(hcp.ExitOK, "has 1 of the 1 image files", restore...)
+	failedIn := func(d time.Duration) []string {
+		return append(restore, "--failed-at", clock.Real().Now().Add(d).Format(time.RFC3339))
+	}
+	l.expectCommand(hcp.ExitConflict, "hcpd was still running", failedIn(-time.Hour)...)
+	l.expectCommand(hcp.ExitOK, "HCP withholds all credentials", failedIn(time.Hour)...)
+	l.start()
+	if status := l.status(); !strings.Contains(status, "the revocation journal has a gap") {
+		t.Errorf("a stale journal is trusted: %s", status)
+	}
+
+	l.loseServer(key)
+	l.expectCommand(hcp.ExitOK, "has 1 of the 1 image files", failedIn(0)...)
 	l.start()
 	if got := robot.exchange(); got.refusal != "bad_access_key" {
 		t.Errorf("the key that was revoked after the backup gives %s", got.text)

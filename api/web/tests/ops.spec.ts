@@ -119,3 +119,11 @@ test("the status shows an outage, and is unknown while it cannot be read", async
   await page.route(/\/v1\/ops\/system$/, (route) => route.abort());
   await expect(page.getByRole("heading", { level: 1 }).locator("+ span")).toHaveText("Unknown");
 });
+
+test("an operator backs up HCP, and sees that its key was not exported", async ({ page }) => {
+  await page.goto(url("/ui/ops/system-backups"));
+  await open(page, "Back up now");
+  expect(await copiedCommand(page)).toEqual(["system", "backup", "create"]);
+  await submit(page);
+  await expect(page.getByRole("row").filter({ hasText: "Not exported" }).first()).toContainText("Available");
+});

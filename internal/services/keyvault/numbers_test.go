@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/services/keyvault"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -156,4 +157,24 @@ func TestAKeySkipsNoNumberWhileANodeCouldNotReadIt(t *testing.T) {
 	}
 	w.resumeAt(w.key("k").CreatedAt.Add(time.Minute))
 	w.run("upgrade_incomplete", "key rotate k", nil)
+}
+
+// Two restores whose clocks were behind dated their resumes alike, and so gave out the same numbers.
+func TestNumbersContinueFromTheClockOnceItIsCorrect(t *testing.T) {
+	w := newWorld(t)
+	id := w.run("", "secret create", body{"name": "s", "value": "first"})
+	secret := func() keyvault.Secret {
+		s, err := keyvault.FindSecret(t.Context(), w.Store, w.Project.ID, id)
+		w.must(err)
+		return s
+	}
+	created := secret().CreatedAt
+	w.resumeAt(created.Add(time.Millisecond))
+	w.Await("the secret is older than one number", func() bool { return clock.Real().Now().Sub(created) > 200*time.Millisecond })
+	w.run("", "secret put s", body{"value": "second"})
+	skipped := secret().Status.LatestVersion
+	w.run("", "secret put s", body{"value": "third"})
+	if latest := secret().Status.LatestVersion; skipped <= 1001 || latest != skipped+1 {
+		t.Errorf("the new versions are %d and %d", skipped, latest)
+	}
 }
