@@ -7,6 +7,7 @@ import (
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
+	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/catalog"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
@@ -162,7 +163,9 @@ func judge(s *rest.Server, c *rest.Call, ended []hcp.Freeze) ([]persistence.Reco
 	if err != nil {
 		return nil, err
 	}
-	if !newest.Before(now.At) {
+	if clock.IsFuture(newest, now.At) {
+		now.At = newest.Add(time.Minute) // Version numbers count from it, and the last write may have used some in advance.
+	} else if !newest.Before(now.At) {
 		now.At = newest.Add(time.Millisecond)
 	}
 	rec, err := catalog.NextResume(c.Ctx, s.Store, now)

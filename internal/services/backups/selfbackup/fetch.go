@@ -172,7 +172,7 @@ func (j Journal) IsStale(failedAt, now time.Time) (bool, error) {
 	case failedAt.IsZero() && now.Sub(j.CurrentAt).Abs() > journalSlack:
 		return false, hcp.Errorf(hcp.CodeConflict, "failure_time_needed",
 			"the target's journal of revocations was last confirmed at %s, and is incomplete if hcpd ran after that", confirmed).
-			WithHint("add --failed-at with the time when the last hcpd stopped, from your monitoring; if you do not know it, use --failed-at unknown")
+			WithHint("add --failed-at with the time when the last hcpd stopped, from your monitoring, or else --failed-at unknown")
 	case failedAt.IsZero():
 		return false, nil
 	case j.CurrentAt.Sub(failedAt) > journalSlack:
