@@ -50,11 +50,11 @@ type Backup struct {
 	ID      string    `json:"id"`
 	Project ProjectID `json:"project"`
 	Target  string    `json:"target"` // the provider's ID
-	Source  string    `json:"source"` // the name of the VM or the volume
+	Source  string    `json:"source"` // the name of the VM, the volume or the share
 	// Zone is that of the source. ZoneName finds it in another installation.
 	Zone     ZoneID `json:"zone,omitempty"`
 	ZoneName string `json:"zone_name,omitempty"`
-	// Disks begin with the boot disk, unless it is the backup of a volume.
+	// Disks begin with the boot disk, unless it is the backup of a volume or a share.
 	Disks []BackupDisk `json:"disks"`
 
 	TakenAt     time.Time   `json:"taken_at,omitzero"`
@@ -79,6 +79,8 @@ type BackupDisk struct {
 	Name    string   `json:"name"`             // unique in the backup
 	SizeGiB int      `json:"size_gib"`
 	Class   string   `json:"class,omitempty"` // the name of the volume's storage class
+	// Share is the ID of a share. The disk is then a tar file of its files, whose size is ReadBytes.
+	Share string `json:"share,omitempty"`
 	// Key is the ID of the key of an encrypted volume, which is stored as it is, with its header.
 	Key string `json:"key,omitempty"`
 	// Wrapped is the wrapped passphrase in that header, which tells the version of the key that the disk needs.
@@ -138,7 +140,10 @@ func (b Backup) SizeGiB() (gib int) {
 }
 
 // IsOfVM reports whether the backup has a boot disk.
-func (b Backup) IsOfVM() bool { return len(b.Disks) > 0 && b.Disks[0].Volume == "" }
+func (b Backup) IsOfVM() bool { return len(b.Disks) > 0 && b.Disks[0].Volume == "" && !b.IsOfShare() }
+
+// IsOfShare reports whether the backup has files instead of disks.
+func (b Backup) IsOfShare() bool { return len(b.Disks) > 0 && b.Disks[0].Share != "" }
 
 // IsLive reports whether the disks are read from a temporary snapshot.
 func (b Backup) IsLive() bool { return b.Consistency != "" && b.Consistency != ConsistencyOffline }

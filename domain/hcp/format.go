@@ -125,6 +125,10 @@ const FormatKeyVersionGaps Format = "key-version-gaps"
 // FormatRevocationJournal says that every node journals its revocations. Earlier releases would leave gaps that nobody notices.
 const FormatRevocationJournal Format = "revocation-journal"
 
+// FormatShareBackups allows backups and schedules of shares, and shares from backups. Earlier releases would take such a backup
+// for that of a VM, and would create such a share empty.
+const FormatShareBackups Format = "share-backups"
+
 // Formats lists the formats that this release supports. A format is never removed from the list.
 func Formats() []Format {
 	return []Format{
@@ -153,6 +157,7 @@ func Formats() []Format {
 		FormatScopedKeys,
 		FormatScopedNames,
 		FormatServiceNetworks,
+		FormatShareBackups,
 		FormatShortVolumeNames,
 		FormatStorageMigration,
 		FormatStoredBytes,

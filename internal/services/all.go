@@ -68,15 +68,6 @@ func List() []Registration {
 		{Folder: "keyvault", Title: "Key vault", Kinds: keyvault.Kinds(), Settings: keyvault.Settings(), HelpOrder: 52},
 		{Folder: "volumes", Title: "Volumes", Kinds: volumes.Kinds(), HelpOrder: 10},
 		{
-			Folder:    "backups",
-			Title:     "Backups",
-			Kinds:     backups.Kinds(),
-			Settings:  backups.Settings(),
-			Metrics:   backups.Metrics(),
-			Provider:  backuptarget.ProviderType(),
-			HelpOrder: 20,
-		},
-		{
 			Folder:    "servicevms",
 			Title:     "Managed services",
 			Kinds:     servicevms.Kinds(),
@@ -89,6 +80,15 @@ func List() []Registration {
 		{Folder: "edge", Title: "HTTP load balancing", Kinds: edge.Kinds(), Settings: edge.Settings(), HelpOrder: 35},
 		{Folder: "vpn", Title: "VPN", Kinds: vpn.Kinds(), HelpOrder: 36},
 		{Folder: "shares", Title: "File shares", Kinds: shares.Kinds(), Provider: filestore.ProviderType(), HelpOrder: 51},
+		{
+			Folder:    "backups",
+			Title:     "Backups",
+			Kinds:     backups.Kinds(),
+			Settings:  backups.Settings(),
+			Metrics:   backups.Metrics(),
+			Provider:  backuptarget.ProviderType(),
+			HelpOrder: 20,
+		},
 		{
 			Folder:    "servicebus",
 			Title:     "Service bus",

@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -24,7 +25,7 @@ import (
 )
 
 func shareKinds() kind.Registry {
-	return slices.Concat(networking.Kinds(), servicevms.Kinds(), shares.Kinds())
+	return slices.Concat(networking.Kinds(), servicevms.Kinds(), shares.Kinds(), backups.Kinds())
 }
 
 // fileStorage is a simulated provider, and the service that uses it.

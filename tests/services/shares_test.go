@@ -179,6 +179,7 @@ func TestSharesServeTheirClients(t *testing.T) {
 	expectFailure(t, "a later file in the snapshot", err, "NOENT")
 	expectFailure(t, "a write to the snapshot", first.write(snapshot.Path+"/new", "x"), "ROFS")
 
+	c.checkBackup(t, first)
 	c.checkRules(t, first, second)
 	c.checkLimit(t, first, other)
 
@@ -191,6 +192,21 @@ func TestSharesServeTheirClients(t *testing.T) {
 	if users := c.ceph.Exec(t, "ceph", "auth", "ls"); strings.Count(users, "client.hcp-share") != 1 {
 		t.Errorf("want the key of one share in:\n%s", users)
 	}
+}
+
+// checkBackup reads through new gateways what a client has written to the original.
+func (c *shareCloud) checkBackup(t *testing.T, original nfsClient) {
+	c.operate(t, "POST", "/providers", object{"name": "nas", "driver": "backup-folder", "endpoint": t.TempDir()})
+	c.change(t, "POST", "/backups", object{"name": "nightly", "share": "files", "target": "nas", "verify": true})
+	original.mustWrite("newer", "after the backup")
+	c.change(t, "POST", "/shares", object{"name": "restored", "subnet": "db", "size_gib": 1, "from_backup": "nightly"})
+	restored := nfsClient{t, c.client, c.share(t, "restored").IPAddress}
+	restored.expect("greeting", "hello")
+	_, err := restored.read("newer")
+	expectFailure(t, "a later file in the restored share", err, "NOENT")
+	restored.mustWrite("own", "x")
+	c.change(t, "DELETE", "/shares/restored?force=true", nil)
+	c.change(t, "DELETE", "/backups/nightly", nil)
 }
 
 func (c *shareCloud) checkRules(t *testing.T, first, second nfsClient) {

@@ -3,6 +3,7 @@ package admission
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -214,6 +215,10 @@ func (s *Service) lookUpFor(ctx context.Context, r resource.Request, current res
 	return func(kindName, ref string) (string, error) {
 		if kindName == KindVM {
 			return s.referredVM(ctx, r, current, ref)
+		}
+		// What a resource backs up may be gone, and a request can still repeat the stored value.
+		if hcp.IsID(hcp.IDKindOf(kindName), ref) && slices.Contains(current.Edges, resource.Edge{Type: hcp.EdgeBacksUp, Target: ref}) {
+			return ref, nil
 		}
 		found, err := s.Find(ctx, r.Project, kindName, ref)
 		return found.Resource.ID, err

@@ -19,6 +19,8 @@ type StoredBackup struct {
 	VM *hcp.VM `json:"vm,omitempty"`
 	// Volumes has the labels and descriptions of those disks that are independent volumes.
 	Volumes map[hcp.VolumeID]VolumeMetadata `json:"volumes,omitempty"`
+	// Files is set in the backup of a share.
+	Files BackupFiles `json:"files,omitzero"`
 	// Cluster is set once its owner may be reading the detached volume.
 	Cluster hcp.ClusterID `json:"cluster,omitempty"`
 	// MayHaveData is set before anything is stored, and WasUsable by the delete.
@@ -32,6 +34,17 @@ type StoredBackup struct {
 	IsImported bool `json:"is_imported,omitempty"`
 	// VerifiedFrom is when the last successful verification began.
 	VerifiedFrom time.Time `json:"verified_from,omitzero"`
+}
+
+// BackupFiles describes the files of a share in its backup.
+type BackupFiles struct {
+	// Bytes is the sum of their lengths.
+	Bytes int64 `json:"bytes,omitempty"`
+	// IsOpen is true if the share had no access rules.
+	IsOpen bool `json:"is_open,omitempty"`
+	// Dir is the path of the temporary snapshot, and IsSaved says that the target has all of it. Only the create uses them.
+	Dir     string `json:"dir,omitempty"`
+	IsSaved bool   `json:"is_saved,omitempty"`
 }
 
 // TPMWarning returns what users must know if the backup's VM had a TPM, or else "". Backups of earlier releases have no LacksTPM.
@@ -49,8 +62,27 @@ type VolumeMetadata struct {
 	Description string            `json:"description,omitempty"`
 }
 
-// UsableBackup returns a project's backup by name, ID or LRN, unless it cannot be restored.
+// UsableBackup returns a project's backup of a VM or a volume by name, ID or LRN, unless it cannot be restored.
 func UsableBackup(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (StoredBackup, error) {
+	b, err := usableBackup(ctx, store, project, ref)
+	if err == nil && b.IsOfShare() {
+		err = hcp.Errorf(hcp.CodeConflict, "not_a_disk", "the backup is of a share, so it has files and no disks").
+			WithHint("restore it with hcpctl share create NAME --from-backup, or with the field from_backup of a new share")
+	}
+	return b, err
+}
+
+// UsableShareBackup is UsableBackup for that of a share.
+func UsableShareBackup(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (StoredBackup, error) {
+	b, err := usableBackup(ctx, store, project, ref)
+	if err == nil && !b.IsOfShare() {
+		err = hcp.Errorf(hcp.CodeConflict, "not_a_share", "the backup is of a VM or a volume, so it cannot become a share").
+			WithHint("restore it with hcpctl backup restore, or with hcpctl volume create NAME --from-backup")
+	}
+	return b, err
+}
+
+func usableBackup(ctx context.Context, store persistence.Store, project hcp.ProjectID, ref string) (StoredBackup, error) {
 	var status struct {
 		Usable  bool
 		Private StoredBackup

@@ -38,7 +38,7 @@
 //
 //   - ref:"KIND" refers to a registered kind in the same project or of the operators, whose deletion it prevents.
 //   - ref:"vm" does not prevent the VM's deletion and keeps the ID, so the kind must treat a missing VM as no reference.
-//   - edge:"TYPE" is the reference's type in the graph. The default is belongs_to.
+//   - edge:"TYPE" is the reference's type in the graph. The default is belongs_to. With backs_up, it prevents no deletion.
 //   - names:"KIND,FIELD" says that the text names a volume or a zone, and that Prepare puts its ID in that status field.
 //     Clients compare that ID with what the name means now.
 //   - follows:"FIELD,..." says that an update of these spec fields changes the status field. Terraform keeps every other

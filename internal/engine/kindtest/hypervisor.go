@@ -36,10 +36,13 @@ func WithHypervisor(w *World) {
 	w.targets = backuptarget.SimulatedDriver(w.t.TempDir())
 }
 
+// Vault returns the backups, for a test that calls their service.
+func (w *World) Vault() *backuptarget.Vault { return w.newVault(w.Store) }
+
 // newVault returns the backups as one process sees them.
 func (w *World) newVault(store persistence.Store) *backuptarget.Vault {
 	seed := func(context.Context) ([]byte, error) { return bytes.Repeat([]byte{1}, 32), nil }
-	drivers := map[string]backend.Driver{"sim-backup": w.targets}
+	drivers := map[string]backend.Driver{"sim-backup": w.targets, "backup-folder": backuptarget.FolderDriver()}
 	return backuptarget.NewVault(&backend.Registry{Store: store, Sealer: w.sealer, Clock: clock.Real(), Seed: seed, Drivers: drivers}, 0)
 }
 

@@ -1,4 +1,5 @@
 // Package backups is the kinds backup and backup-schedule. A job of the VM reads the disks; see actors/steps/backup.go.
+// The backup's own job reads the files of a share; see copyShare.
 // Start reading at Kind, and then Service.RunSchedules.
 package backups
 
@@ -37,6 +38,7 @@ const (
 type Spec struct {
 	VM     string `json:"vm,omitempty" ref:"vm" edge:"connected_to" kind:"immutable" doc:"The VM to back up, with its attached volumes"`
 	Volume string `json:"volume,omitempty" names:"volume,volume_id" kind:"immutable" doc:"The name or ID of a volume to back up instead"`
+	Share  string `json:"share,omitempty" ref:"share" edge:"backs_up" kind:"immutable" doc:"A share to back up instead"`
 	Target string `json:"target,omitempty" kind:"immutable" doc:"The backup target. Defaults to the cloud's default target"`
 	Verify bool   `json:"verify,omitempty" kind:"immutable" doc:"Check the tracked changes against a full read, and read the backup back before it counts as usable"`
 
@@ -45,11 +47,11 @@ type Spec struct {
 
 // Status is what HCP sets.
 type Status struct {
-	Source      string   `json:"source,omitempty" kind:"immutable,column" doc:"The name that the VM or the volume had"`
+	Source      string   `json:"source,omitempty" kind:"immutable,column" doc:"The name that the VM, the volume or the share had"`
 	Usable      bool     `json:"usable" kind:"column" doc:"True once the backup is complete, unless it has been found damaged or none of its disks can be opened"`
 	KeyMissing  []string `json:"key_missing,omitempty" kind:"column" doc:"The encrypted disks that cannot be restored, because the project lacks their key or its version"`
-	SizeGiB     int      `json:"size_gib,omitempty" kind:"immutable,column" doc:"The size of the disks, which counts toward the quota"`
-	Disks       []string `json:"disks,omitempty" kind:"immutable" doc:"The names of the disks. That of a VM's boot disk is boot"`
+	SizeGiB     int      `json:"size_gib,omitempty" kind:"immutable,column" doc:"The size of the disks or the share, which counts toward the quota"`
+	Disks       []string `json:"disks,omitempty" kind:"immutable" doc:"The names of the disks. That of a VM's boot disk is boot, and a share has only files"`
 	StoredOn    string   `json:"stored_on,omitempty" kind:"immutable" doc:"The backup target that has it"`
 	TakenAt     string   `json:"taken_at,omitempty" doc:"The time whose content it has"`
 	Consistency string   `json:"consistency,omitempty" kind:"column" doc:"offline if no guest used the disks, quiesced if the guest agent froze its file systems, and otherwise crash"`
@@ -59,6 +61,7 @@ type Status struct {
 	VerifiedAt  string   `json:"verified_at,omitempty" doc:"When all its data was last read back without an error"`
 
 	VolumeID string `json:"volume_id,omitempty" kind:"immutable" doc:"The ID of the volume, if it is the backup of one"`
+	ShareID  string `json:"share_id,omitempty" kind:"immutable" doc:"The ID of the share, if it is the backup of one"`
 	ReadOnly bool   `json:"read_only,omitempty" doc:"True if it was imported and no operator has adopted it"`
 
 	Private catalog.StoredBackup `json:"private"`
@@ -71,7 +74,7 @@ type Backup = kind.Object[Spec, Status]
 func Kind() kind.Kind {
 	return kind.Define(kind.Definition[Spec, Status]{
 		Name: KindBackup, DefaultLimit: defaultLimit,
-		Summary: "A backup keeps the disks of a VM or a volume outside the hypervisor, incrementally and encrypted",
+		Summary: "A backup keeps the disks of a VM, a volume or the files of a share on a backup target, incrementally and encrypted",
 		Actions: []v1.KindAction{
 			{Name: "backup.restore", Role: "project-owner"},
 			{Name: "backup.read_key", Role: "project-owner"},
@@ -94,7 +97,7 @@ func Kind() kind.Kind {
 			Steps: []kind.Step[Spec, Status]{{Name: "verify", Do: verify, Undo: stopReading}},
 		}},
 		Completed: hcp.EventBackupCompleted, Failed: hcp.EventBackupFailed,
-		CopyOf: []string{"vm", "volume"}, ReservedLabel: ScheduleLabel,
+		CopyOf: []string{"vm", "volume", "share"}, ReservedLabel: ScheduleLabel,
 	})
 }
 
@@ -125,10 +128,13 @@ func recoverRetried(ctx context.Context, o *Backup) (bool, error) {
 
 func admitBackup(o *Backup) error {
 	_, err := parseLock(o.Spec.LockedUntil)
-	return cmp.Or(checkOneSource(o.Spec.VM, o.Spec.Volume), err)
+	return cmp.Or(checkOneSource(o.Spec.VM, o.Spec.Volume, o.Spec.Share), err)
 }
 
-func checkOneSource(vm, volume string) error {
+func checkOneSource(vm, volume, share string) error {
+	if share != "" && vm+volume != "" {
+		return hcp.InvalidField("/share", "not_allowed", "share cannot be combined with vm or volume")
+	}
 	if vm != "" && volume != "" {
 		return hcp.InvalidField("/volume", "not_allowed", "vm and volume cannot be combined; the backup of a VM includes its attached volumes")
 	}
@@ -175,8 +181,8 @@ func prepareBackup(ctx context.Context, o *Backup, env kind.Env) (err error) {
 
 // describe sets the private status of a new backup.
 func describe(ctx context.Context, o *Backup, env kind.Env) error {
-	if o.Spec.VM == "" && o.Spec.Volume == "" {
-		return hcp.InvalidField("/vm", "required", "vm or volume is required")
+	if o.Spec.VM+o.Spec.Volume+o.Spec.Share == "" {
+		return hcp.InvalidField("/vm", "required", "vm, volume or share is required")
 	}
 	target, err := findTarget(ctx, env.Store, o.Spec.Target)
 	if err != nil {
@@ -187,9 +193,12 @@ func describe(ctx context.Context, o *Backup, env kind.Env) error {
 	if err := checkLock(ctx, o, env); err != nil {
 		return err
 	}
-	if o.Spec.VM != "" {
+	switch {
+	case o.Spec.VM != "":
 		err = catalog.InField(describeVM(ctx, env.Store, b, o.Spec.VM), "/vm")
-	} else {
+	case o.Spec.Share != "":
+		err = catalog.InField(describeShare(ctx, env, b, o.Spec.Share), "/share")
+	default:
 		err = catalog.InField(describeVolume(ctx, env, b, o.Spec.Volume), "/volume")
 	}
 	if err != nil {
@@ -228,6 +237,7 @@ func summarize(ctx context.Context, store persistence.Store, s *Status) error {
 	b := s.Private
 	target, err := targetByID(ctx, store, b.Target)
 	s.Source, s.SizeGiB, s.StoredOn, s.VolumeID = b.Source, b.SizeGiB(), target.Name, string(b.Disks[0].Volume)
+	s.ShareID = b.Disks[0].Share
 	for _, disk := range b.Disks {
 		s.Disks = append(s.Disks, disk.Name)
 	}

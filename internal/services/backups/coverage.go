@@ -73,6 +73,9 @@ func gapOf(vm hcp.VM, lastGood time.Time, schedules []Schedule, now time.Time, m
 }
 
 func (s ScheduleSpec) covers(vm hcp.VM) bool {
+	if s.SelectShares {
+		return false
+	}
 	for key, value := range s.Selector {
 		if has, exists := vm.Labels[key]; !exists || has != value {
 			return false

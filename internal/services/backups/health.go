@@ -99,13 +99,19 @@ func DiagnoseSchedule(ctx context.Context, o Schedule, s kind.Sight) (found []hc
 	}
 	hasSource, err := hasSource(ctx, s.Store, o)
 	if !hasSource && !slices.ContainsFunc(found, func(c hcp.Condition) bool { return c.Type == "cannot_run" }) {
-		add("cannot_run", "no_source", "it has nothing to back up, because its source is deleted or no VM has the labels of its selector")
+		add("cannot_run", "no_source", "it has nothing to back up, because its source is deleted or nothing has the labels of its selector")
 	}
 	return found, err
 }
 
 func hasSource(ctx context.Context, store persistence.Store, o Schedule) (exists bool, err error) {
 	switch {
+	case o.Spec.SelectShares:
+		found, err := selectedShares(ctx, store, o.Project, o.Spec.Selector)
+		return len(found) > 0, err
+	case o.Spec.Share != "":
+		_, err = persistence.ResourcesOf(store).LoadResource(ctx, o.Spec.Share)
+		exists = true
 	case len(o.Spec.Selector) > 0:
 		vms, err := store.ListVMs(ctx, persistence.VMFilter{Project: o.Project, Labels: o.Spec.Selector, Page: persistence.Page{Limit: 1}})
 		return len(vms) > 0, err

@@ -156,6 +156,11 @@ func (s Service) importOne(ctx context.Context, in Import, v *inventory, id stri
 		return item, err
 	}
 	stored := m.Backup
+	if stored.IsOfShare() {
+		if err := requireShareBackups(ctx, s.Store); err != nil {
+			return item, err
+		}
+	}
 	stored.ID, stored.Target, stored.Project, stored.VerifiedFrom = id, in.Target.ID, in.Repository, time.Time{}
 	recovered, lost, err := s.recoverKeys(ctx, in, v.repository.Ledger(), stored.Backup)
 	if err != nil {
@@ -188,7 +193,9 @@ func (s Service) importOne(ctx context.Context, in Import, v *inventory, id stri
 // describeImport tells the operator what a backup lacks, and which of its disks needed their passphrases.
 func describeImport(b catalog.StoredBackup, isDerived bool, recovered, lost []string) string {
 	var notes []string
-	if isDerived {
+	if isDerived && b.IsOfShare() {
+		notes = append(notes, "it has no manifest, so its name is lost")
+	} else if isDerived {
 		notes = append(notes, "it has no manifest, so its name and its VM's settings are lost, and it may lack a disk if it failed")
 	}
 	if len(recovered) > 0 {

@@ -24,6 +24,7 @@ type manifest struct {
 func record(ctx context.Context, r backuptarget.Repository, b Backup) error {
 	stored := b.Status.Private
 	stored.Cluster, stored.Run, stored.WasUsable = "", "", false
+	stored.Files.Dir, stored.Files.IsSaved = "", false
 	content, err := json.Marshal(manifest{Name: b.Name, Description: b.Description, Labels: b.Labels, Backup: stored})
 	if err == nil {
 		err = r.Ledger().PutManifest(ctx, b.ID, content)
@@ -115,6 +116,9 @@ func (v *inventory) manifest(ctx context.Context, id string) (m manifest, isDeri
 
 // sizesOf asks for all sizes at once, because each call is slow. Damage in one snapshot makes that fail.
 func (v *inventory) sizesOf(ctx context.Context, disks []backuptarget.Snapshot) (map[string]int64, error) {
+	if len(disks) > 0 && disks[0].Share != "" { // Its tags have the size.
+		return map[string]int64{}, nil
+	}
 	if len(disks) > 0 && v.sizes == nil {
 		sizes, err := v.repository.Sizes(ctx)
 		if err != nil && !backuptarget.HasReason(err, backuptarget.ReasonDamaged) {
@@ -144,6 +148,12 @@ func deriveManifest(snapshots []backuptarget.Snapshot, sizes map[string]int64) (
 	}
 	first := snapshots[0] // The disks are stored in their order.
 	b := hcp.Backup{ID: first.Backup, Source: first.Source, TakenAt: first.Time.UTC()}
+	m.Name = strings.TrimSpace(cmp.Or(first.Source, "backup")) + b.TakenAt.Format("-20060102-1504")
+	if first.Share != "" {
+		b.Disks = []hcp.BackupDisk{{Share: first.Share, Name: first.Disk, SizeGiB: max(first.SizeGiB, 1), Snapshot: first.ID}}
+		m.Backup.Backup = b
+		return m, nil
+	}
 	isOfVolume := len(snapshots) == 1 && first.Disk != "boot"
 	for i, s := range snapshots {
 		disk := hcp.BackupDisk{Name: s.Disk, SizeGiB: int(sizes[s.ID] >> 30), Key: s.Key, Wrapped: s.Wrapped, Snapshot: s.ID}
@@ -155,7 +165,6 @@ func deriveManifest(snapshots []backuptarget.Snapshot, sizes map[string]int64) (
 		}
 		b.Disks = append(b.Disks, disk)
 	}
-	m = manifest{Name: strings.TrimSpace(cmp.Or(first.Source, "backup")) + b.TakenAt.Format("-20060102-1504")}
 	m.Backup.Backup = b
 	if !isOfVolume {
 		m.Backup.VM = &hcp.VM{}

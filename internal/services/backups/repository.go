@@ -25,7 +25,7 @@ func openRepository(ctx context.Context, o *Backup) error {
 	if err == nil && !exists {
 		err = createRepository(ctx, o)
 	}
-	if err == nil && r.Format() == hcp.FormatRaw {
+	if err == nil && r.Format() == hcp.FormatRaw && !b.IsOfShare() {
 		err = chooseParents(ctx, o)
 	}
 	if err != nil {

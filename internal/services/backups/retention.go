@@ -14,12 +14,12 @@ type upkeep struct {
 	expired, unverified []Backup
 }
 
-// sourceOf returns the ID of the VM or the volume.
+// sourceOf returns the ID of the VM, the volume or the share.
 func sourceOf(b Backup) string {
 	if p := b.Status.Private; p.VM != nil {
 		return string(p.VM.ID)
 	} else if len(p.Disks) > 0 {
-		return string(p.Disks[0].Volume)
+		return cmp.Or(p.Disks[0].Share, string(p.Disks[0].Volume))
 	}
 	return ""
 }

@@ -23,8 +23,10 @@ type run struct {
 	isDryRun    bool
 }
 
-// source is a VM or a volume to back up. Only those of a selector have a name.
-type source struct{ vm, volume, name string }
+// source is a VM, a volume or a share to back up. Only those of a selector have a name.
+type source struct{ vm, volume, share, name string }
+
+func (s source) id() string { return s.vm + s.volume + s.share }
 
 // started is the result of a run for one source.
 type started struct {
@@ -121,7 +123,12 @@ func (t *turn) start(ctx context.Context, r run) (results []started, _ error) {
 		return nil, err
 	}
 	if len(sources) == 0 {
-		err := hcp.Errorf(hcp.CodeConflict, "no_source", "no VM has the labels of the selector").WithHint("label a VM, or change the selector")
+		noun := "VM"
+		if t.Spec.SelectShares {
+			noun = "share"
+		}
+		err := hcp.Errorf(hcp.CodeConflict, "no_source", "no %s has the labels of the selector", noun).
+			WithHint("label a " + noun + ", or change the selector")
 		return []started{{err: err}}, nil
 	}
 	all, err := t.backups(ctx)
@@ -134,7 +141,7 @@ func (t *turn) start(ctx context.Context, r run) (results []started, _ error) {
 		r.lockDays = target.MaxLockDays()
 	}
 	for _, s := range sources {
-		own := slices.DeleteFunc(slices.Clone(all), func(b Backup) bool { return sourceOf(b) != s.vm+s.volume || b.Status.Private.IsManual })
+		own := slices.DeleteFunc(slices.Clone(all), func(b Backup) bool { return sourceOf(b) != s.id() || b.Status.Private.IsManual })
 		results = append(results, t.startOne(ctx, r, s, own))
 	}
 	if r.lockDays < t.Spec.LockDays {
@@ -146,7 +153,9 @@ func (t *turn) start(ctx context.Context, r run) (results []started, _ error) {
 
 func (t *turn) sources(ctx context.Context) (all []source, _ error) {
 	if len(t.Spec.Selector) == 0 {
-		return []source{{vm: t.Spec.VM, volume: string(t.Status.Private.Volume)}}, nil
+		return []source{{vm: t.Spec.VM, volume: string(t.Status.Private.Volume), share: t.Spec.Share}}, nil
+	} else if t.Spec.SelectShares {
+		return selectedShares(ctx, t.Store, t.Project, t.Spec.Selector)
 	}
 	var vms []hcp.VM
 	err := eachVM(ctx, t.Store, persistence.VMFilter{Project: t.Project, Labels: t.Spec.Selector}, func(vm hcp.VM) { vms = append(vms, vm) })
@@ -171,7 +180,7 @@ func (t *turn) startOne(ctx context.Context, r run, s source, own []Backup) (res
 		result.err = hcp.Errorf(hcp.CodeConflict, "job_running", "a run was skipped, because the previous backup had not finished")
 		return result
 	}
-	spec := Spec{VM: s.vm, Volume: s.volume, Target: t.Spec.Target, Verify: t.Spec.Verify}
+	spec := Spec{VM: s.vm, Volume: s.volume, Share: s.share, Target: t.Spec.Target, Verify: t.Spec.Verify}
 	if r.lockDays > 0 {
 		spec.LockedUntil = timestamp(now.Add(time.Duration(r.lockDays) * day))
 	}
@@ -181,7 +190,7 @@ func (t *turn) startOne(ctx context.Context, r run, s source, own []Backup) (res
 		Labels map[string]string `json:"labels"`
 	}{spec, result.Name, t.labels()})
 	create := resource.Request{Verb: resource.Create, Body: body, Origin: r, DryRun: r.isDryRun}
-	answer, err := t.request(ctx, s.vm+s.volume+" at "+r.id, create)
+	answer, err := t.request(ctx, s.id()+" at "+r.id, create)
 	result.err = err
 	if !r.isDryRun {
 		result.Backup, result.JobID = string(answer.VM), answer.Job
@@ -197,7 +206,7 @@ func (t *turn) nameFor(s source, r run, now time.Time) string {
 	} else if s.name != "" {
 		name += fmt.Sprintf("-%.40s", s.name)
 	}
-	return fmt.Sprintf("%s-%s-%08x", name, when, crc32.ChecksumIEEE([]byte(t.ID+s.vm+r.id)))
+	return fmt.Sprintf("%s-%s-%08x", name, when, crc32.ChecksumIEEE([]byte(t.ID+s.vm+s.share+r.id)))
 }
 
 // labels returns the schedule's labels and its ID, which replaces the last one if there is no room.

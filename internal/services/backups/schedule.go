@@ -21,7 +21,10 @@ const ScheduleLabel = "backup-schedule"
 type ScheduleSpec struct {
 	VM       string            `json:"vm,omitempty" ref:"vm" edge:"connected_to" kind:"column" doc:"The VM to back up, with its attached volumes"`
 	Volume   string            `json:"volume,omitempty" names:"volume,volume_id" kind:"column" doc:"The name or ID of a volume to back up instead"`
+	Share    string            `json:"share,omitempty" ref:"share" edge:"backs_up" kind:"column" doc:"A share to back up instead"`
 	Selector map[string]string `json:"selector,omitempty" kind:"column" doc:"Back up every VM that has all these labels instead"`
+
+	SelectShares bool `json:"select_shares,omitempty" doc:"Apply the selector to shares instead of VMs"`
 
 	Target      string `json:"target,omitempty" doc:"The backup target. Defaults to the cloud's default target"`
 	Verify      bool   `json:"verify,omitempty" doc:"Read each backup back before it counts as usable"`
@@ -64,7 +67,7 @@ type Schedule = kind.Object[ScheduleSpec, ScheduleStatus]
 func ScheduleKind() kind.Kind {
 	return kind.Define(kind.Definition[ScheduleSpec, ScheduleStatus]{
 		Name:    KindSchedule,
-		Summary: "A backup schedule backs up VMs or a volume at fixed times, and deletes the backups that its retention does not keep",
+		Summary: "A backup schedule backs up VMs, shares or a volume at fixed times, and deletes the backups that its retention does not keep",
 		Actions: []v1.KindAction{
 			{Name: "backup_schedule.run", Role: "project-owner"},
 		},
@@ -82,10 +85,12 @@ func explainSources(o *Schedule, err error) error {
 		return kind.ExplainLeftover(err, "vm")
 	case s.Volume != "" && s.Volume == was.Volume:
 		return kind.ExplainLeftover(err, "volume")
+	case s.Share != "" && s.Share == was.Share:
+		return kind.ExplainLeftover(err, "share")
 	case len(s.Selector) > 0 && maps.Equal(s.Selector, was.Selector):
 		return kind.ExplainLeftover(err, "selector")
 	}
-	return hcp.AsError(err).WithHint("a schedule has one source; set only one of vm, volume and selector")
+	return hcp.AsError(err).WithHint("a schedule has one source; set only one of vm, volume, share and selector")
 }
 
 func admitSchedule(o *Schedule) error {
@@ -97,13 +102,16 @@ func admitSchedule(o *Schedule) error {
 	if min(s.KeepLast-1, s.KeepDaily, s.KeepWeekly, s.KeepMonthly) < 0 {
 		return hcp.InvalidField("/keep_last", "out_of_range", "the numbers of backups to keep must not be negative")
 	}
-	switch hasOne := s.VM != "" || s.Volume != ""; {
+	if err := checkOneSource(s.VM, s.Volume, s.Share); err != nil {
+		return explainSources(o, err)
+	}
+	switch hasOne := s.VM+s.Volume+s.Share != ""; {
 	case len(s.Selector) == 0 && !hasOne:
-		return hcp.InvalidField("/vm", "required", "vm, volume or selector is required")
-	case s.VM != "" && s.Volume != "":
-		return explainSources(o, checkOneSource(s.VM, s.Volume))
+		return hcp.InvalidField("/vm", "required", "vm, volume, share or selector is required")
+	case len(s.Selector) == 0 && s.SelectShares:
+		return hcp.InvalidField("/select_shares", "not_allowed", "select_shares needs a selector")
 	case len(s.Selector) > 0 && hasOne:
-		return explainSources(o, hcp.InvalidField("/selector", "not_allowed", "selector cannot be combined with vm or volume"))
+		return explainSources(o, hcp.InvalidField("/selector", "not_allowed", "selector cannot be combined with vm, volume or share"))
 	}
 	for key, value := range s.Selector {
 		if _, rest, _ := strings.Cut(value, ","); strings.Contains(rest, "=") {
@@ -137,6 +145,11 @@ func prepareSchedule(ctx context.Context, o *Schedule, env kind.Env) error {
 			return err
 		} else if s.LockDays > target.MaxLockDays() {
 			return lockTooLong("/lock_days", target)
+		}
+	}
+	if s.Share != "" || s.SelectShares {
+		if err := requireShareBackups(ctx, env.Store); err != nil {
+			return err
 		}
 	}
 	oldVolume := o.Status.Private.Volume

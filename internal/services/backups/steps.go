@@ -36,6 +36,9 @@ func copyDisks(ctx context.Context, o *Backup) error {
 	earlier, readErr := findCompleted(ctx, *o)
 	if earlier.isWhole() {
 		earlier.describe(b)
+		if err != nil && b.IsOfShare() { // No rollback follows the failed copy.
+			return stopShareCopy(ctx, o)
+		}
 		return nil
 	}
 	if err := cmp.Or(err, readErr); err != nil {
@@ -58,7 +61,7 @@ func (c completed) isWhole() bool { return c.disksLeft > 0 && c.disksLeft == len
 
 func (c completed) describe(b *catalog.StoredBackup) {
 	c.Backup.Target = b.Target
-	b.Backup, b.VM = c.Backup.Backup, c.Backup.VM
+	b.Backup, b.VM, b.Files = c.Backup.Backup, c.Backup.VM, c.Backup.Files
 }
 
 // findCompleted returns zero if the target has no manifest of the backup.
@@ -82,6 +85,9 @@ func findCompleted(ctx context.Context, o Backup) (none completed, _ error) {
 // readDisks has the VM read the disks, or else the cluster's owner read the detached volume.
 func readDisks(ctx context.Context, o *Backup) (err error) {
 	job, b := o.Job, &o.Status.Private
+	if b.IsOfShare() {
+		return copyShare(ctx, o)
+	}
 	child := kind.Child{Slot: slotVM, Kind: "vm", Verb: hcp.JobBackup.Word(), Target: o.Spec.VM, Body: b.Backup}
 	if !b.IsOfVM() && len(job.Children) == 0 {
 		volume, err := volumes.Find(ctx, job.Store, o.Project, string(b.Disks[0].Volume))
@@ -157,6 +163,9 @@ func copyVolume(ctx context.Context, o *Backup, volume volumes.Found) error {
 
 // stopCopy leaves what was stored, which a retry does not have to send again. The backup's delete removes it.
 func stopCopy(ctx context.Context, o *Backup) error {
+	if b := o.Status.Private; b.IsOfShare() && !b.IsImported {
+		return stopShareCopy(ctx, o)
+	}
 	if cluster := o.Status.Private.Cluster; cluster != "" {
 		if err := volumes.StopTransfer(ctx, o.Meta, o.Job, cluster); err != nil {
 			return err
@@ -239,7 +248,8 @@ func readBack(ctx context.Context, o *Backup) error {
 	b := o.Status.Private.Backup
 	err := await(ctx, o, vaultOf(o.Job).Reads, func(ctx context.Context, r backuptarget.Repository, progress func(int)) error {
 		for i, disk := range b.Disks {
-			if err := r.Load(ctx, disk, &discard{report: func(n int64) { progress(b.Percent(i, int(100*n>>30)/disk.SizeGiB)) }}); err != nil {
+			report := func(n int64) { progress(b.Percent(i, min(int(100*n>>30)/disk.SizeGiB, 100))) }
+			if err := r.Load(ctx, disk, &discard{report: report}); err != nil {
 				return err
 			}
 		}
@@ -307,17 +317,25 @@ func forget(ctx context.Context, o *Backup) error {
 
 // await polls work on the backup's repository. The work has time limits of its own.
 func await(ctx context.Context, o *Backup, tasks *background.Tasks, work func(context.Context, backuptarget.Repository, func(percent int)) error) error {
-	r, err := vaultOf(o.Job).Repository(ctx, o.Status.Private.Target, o.Status.Private.Project)
-	if err != nil {
-		return err
-	}
-	state := tasks.Poll(string(o.Project)+o.Status.Private.Target, o.ID, fmt.Sprint(o.Job.Intent), func(ctx context.Context, progress func(int)) (string, error) {
+	_, err := awaitResult(ctx, o, tasks, func(ctx context.Context, r backuptarget.Repository, progress func(int)) (string, error) {
 		return "", work(ctx, r, progress)
 	})
-	if !state.IsOver {
-		return running(o.Job, state)
+	return err
+}
+
+// awaitResult is await for work that has a result.
+func awaitResult(ctx context.Context, o *Backup, tasks *background.Tasks,
+	work func(context.Context, backuptarget.Repository, func(percent int)) (string, error)) (string, error) {
+	r, err := vaultOf(o.Job).Repository(ctx, o.Status.Private.Target, o.Status.Private.Project)
+	if err != nil {
+		return "", err
 	}
-	return state.Err
+	group, attempt := string(o.Project)+o.Status.Private.Target, fmt.Sprint(o.Job.Intent)
+	state := tasks.Poll(group, o.ID, attempt, func(ctx context.Context, progress func(int)) (string, error) { return work(ctx, r, progress) })
+	if !state.IsOver {
+		return "", running(o.Job, state)
+	}
+	return state.Result, state.Err
 }
 
 func running(job *kind.Job, state background.State) kind.Pending {

@@ -65,7 +65,7 @@ func (v Service) guardDelete(ctx context.Context, s *Share, isForced bool) error
 
 // checkRemovable leaves the snapshots that the store knows to their references. Even force deletes no snapshot.
 func checkRemovable(ctx context.Context, store persistence.Store, storage filestore.Storage, s *Share, isForced bool) error {
-	unknown, err := unknownSnapshots(ctx, store, storage, s)
+	unknown, err := adoptableSnapshots(ctx, store, storage, s)
 	if len(unknown) > 0 {
 		return hcp.Errorf(hcp.CodeConflict, "has_snapshots", "the share has snapshots unknown to HCP: %s", strings.Join(unknown, ", ")).
 			WithHint("adopt each with hcpctl share-snapshot create --adopt, and delete it if it is not needed")
@@ -124,6 +124,9 @@ func removeVolume(ctx context.Context, s *Share) error {
 	if err == nil {
 		_, err = checkInJob(ctx, s)
 	}
+	if err == nil {
+		err = removeLeftSnapshots(ctx, s.Job.Store, storage, volumeName(s))
+	}
 	if err != nil {
 		return err
 	}
@@ -144,11 +147,14 @@ func removeIfEmpty(ctx context.Context, s *Share) error {
 	if s.Status.Private.Adopted != "" {
 		return nil
 	}
+	if err := stopRestore(ctx, s); err != nil {
+		return err
+	}
 	storage, err := endSessions(ctx, s)
 	if err == nil {
 		err = checkRemovable(ctx, s.Job.Store, storage, s, false)
 	}
-	if err == nil {
+	if err == nil || filestore.IsLost(err) {
 		return storage.Remove(ctx, s.ID)
 	} else if hcp.IsCode(err, hcp.CodeConflict) {
 		return nil

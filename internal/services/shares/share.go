@@ -47,6 +47,7 @@ type Spec struct {
 	Flavor            string       `json:"flavor,omitempty" maxLength:"256" doc:"The flavor of both gateways. Defaults to the smallest with 1024 MiB of memory. A change replaces them one at a time"`
 	MaintenanceWindow string       `json:"maintenance_window,omitempty" kind:"default=sun:03:00" maxLength:"16" doc:"The start, in UTC, of the four hours a week in which an upgrade may begin. Defaults to sun:03:00"`
 	Adopt             string       `json:"adopt,omitempty" maxLength:"64" doc:"Take over the files of the project's share with this ID, which HCP's database lacks after a restore. Only a create uses it"`
+	FromBackup        string       `json:"from_backup,omitempty" maxLength:"256" doc:"The name or ID of a share's backup to fill it with. Only a create uses it"`
 
 	DeletionProtection bool `json:"deletion_protection,omitempty" kind:"protects" doc:"While true, delete requests are rejected, also with force"`
 }
@@ -67,6 +68,8 @@ type shareState struct {
 	Group servicevms.State `json:"group"`
 	// Adopted is the name of its volume, if that is not its ID.
 	Adopted string `json:"adopted,omitempty"`
+	// Restoring is the ID of the backup whose files the volume has yet to get.
+	Restoring string `json:"restoring,omitempty"`
 	// SizeGiB is the limit that the volume was last given.
 	SizeGiB int64 `json:"size_gib,omitempty"`
 }
@@ -110,7 +113,7 @@ func shareKind() kind.Kind {
 		Name: KindShare, Service: lrnService, ForcesParts: true,
 		Summary: "A share is a file system that the VMs of a VPC mount together over NFS",
 		Example: Spec{Subnet: "web", SizeGiB: 100},
-		Admit:   admitShare, Prepare: prepareShare,
+		Admit:   admitShare, Prepare: prepareShare, AlsoNeeds: needsForRestore,
 		Usage:   map[hcp.Resource]func(Spec) int64{"share_gib": size},
 		Meters:  map[hcp.Meter]func(Spec) int64{"share_gib": size, "shares": func(Spec) int64 { return 1 }},
 		HasData: hasVolume,
@@ -136,7 +139,7 @@ func admitShare(s *Share) error {
 	if s.Stored == nil {
 		s.Status.MemberSecret, s.Status.Private.Adopted = rand.Text(), s.Spec.Adopt
 	}
-	return cmp.Or(admitAdopt(KindShare, s.Spec.Adopt, s.Status.Private.Adopted), admitRules(s), pair().Admit(s))
+	return cmp.Or(admitAdopt(KindShare, s.Spec.Adopt, s.Status.Private.Adopted), admitFromBackup(s), admitRules(s), pair().Admit(s))
 }
 
 func prepareShare(ctx context.Context, s *Share, env kind.Env) error {
@@ -144,6 +147,9 @@ func prepareShare(ctx context.Context, s *Share, env kind.Env) error {
 		return err
 	}
 	if err := claimName(ctx, env, s.Project, volumeName(s)); err != nil {
+		return err
+	}
+	if err := prepareRestore(ctx, s, env); err != nil {
 		return err
 	}
 	return pair().Prepare(ctx, s, env)

@@ -76,13 +76,17 @@ func prepareSnapshot(ctx context.Context, o *Snapshot, env kind.Env) error {
 	return claimName(ctx, env, o.Project, snapshotName(o))
 }
 
-// sourceOf returns the volume of a snapshot's share. It is empty if that was never created, and so has no snapshots.
 func sourceOf(ctx context.Context, o *Snapshot) (_ filestore.Storage, volume string, _ error) {
-	s, err := kind.Get[Spec, Status](ctx, o.Job.Store, o.Project, KindShare, o.Spec.Share)
+	return volumeOf(ctx, o.Job, o.Project, o.Spec.Share)
+}
+
+// volumeOf returns the volume of a share. It is empty if that was never created, and so has no snapshots.
+func volumeOf(ctx context.Context, job *kind.Job, project hcp.ProjectID, share string) (_ filestore.Storage, volume string, _ error) {
+	s, err := kind.Get[Spec, Status](ctx, job.Store, project, KindShare, share)
 	if err != nil || s.ObservedGeneration == 0 {
 		return nil, "", err
 	}
-	storage, err := storageOf(ctx, o.Job.Services)
+	storage, err := storageOf(ctx, job.Services)
 	return storage, volumeName(&s), err
 }
 

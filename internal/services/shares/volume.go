@@ -21,6 +21,9 @@ func createVolume(ctx context.Context, s *Share) error {
 		return err
 	}
 	s.Status.Private.SizeGiB = s.Spec.SizeGiB
+	if isRestoring(*s) {
+		return restoreVolume(ctx, s, storage)
+	}
 	adopted := s.Status.Private.Adopted
 	if adopted == "" {
 		return storage.Create(ctx, s.ID, s.Project, s.Spec.sizeBytes())
@@ -95,7 +98,7 @@ func readUsage(ctx context.Context, s Share, see kind.Sight) (Usage, error) {
 	if err != nil {
 		return Usage{}, err
 	}
-	unknown, err := unknownSnapshots(ctx, see.Store, storage, &s)
+	unknown, err := adoptableSnapshots(ctx, see.Store, storage, &s)
 	return Usage{UsedBytes: u.Bytes, LimitBytes: u.LimitBytes, UnknownSnapshots: unknown}, err
 }
 

@@ -16,14 +16,21 @@ import { vmFields } from "./create";
 export function backupOperations(workspace: Workspace, kindName: string, resource: Resource): Operation[] {
   if (kindName === "backup-schedule") return [run(workspace, resource)];
   const backup = resource as Schemas["Backup"];
-  if (kindName !== "backup" || backup.volume) return [];
+  if (kindName !== "backup" || backup.volume || backup.share_id) return [];
   return [restore(workspace, backup), ...(backup.vm ? [restoreInPlace(workspace, backup, backup.vm)] : [])];
+}
+
+/** Returns the noun and the ID of a backup's source, and the action that reads it. */
+function sourceOf(backup: Schemas["Backup"]) {
+  if (backup.share_id) return ["share", backup.share_id, "share.read"] as const;
+  if (backup.volume) return ["volume", backup.volume, "vm.list_volumes"] as const;
+  return ["VM", backup.vm, "vm.get"] as const;
 }
 
 /** Warns before the deletion of a backup whose source has been deleted. */
 export function LastCopy({ backup }: { backup: Schemas["Backup"] }): ReactNode {
   const { api, can } = useWorkspace();
-  const [noun, id, action] = backup.volume ? ["volume", backup.volume, "vm.list_volumes"] : ["VM", backup.vm, "vm.get"];
+  const [noun, id, action] = sourceOf(backup);
   // Without the right to read it, a source that exists would not be found either.
   const source = useApi<{ lifecycle?: string }>(`${api}/${noun.toLowerCase()}s/${id}`, {
     enabled: Boolean(id) && can(action),

@@ -50,8 +50,26 @@ type storage interface {
 // maxListed is how many files storage.list returns.
 const maxListed = 20
 
-// diskFile is the name of the only file in each snapshot.
-const diskFile = "disk.raw"
+// The names of the only file in each snapshot.
+const (
+	diskFile  = "disk.raw"
+	shareFile = "files.tar"
+)
+
+func fileOf(disk hcp.BackupDisk) string {
+	if disk.Share != "" {
+		return shareFile
+	}
+	return diskFile
+}
+
+// sizeOf returns the size of a disk's file. It is 0 for that of a share whose manifest was lost.
+func sizeOf(disk hcp.BackupDisk) int64 {
+	if disk.Share != "" {
+		return disk.ReadBytes
+	}
+	return hcp.StoredBytes(disk.SizeGiB, disk.Key != "")
+}
 
 // resticRepository is a folder of a storage that is named after the project.
 type resticRepository struct {
@@ -120,6 +138,9 @@ func (r resticRepository) Save(ctx context.Context, b hcp.Backup, disk hcp.Backu
 	if disk.Key != "" {
 		tags = append(tags, tag("key", disk.Key), tag("wrapped", disk.Wrapped))
 	}
+	if disk.Share != "" {
+		tags = append(tags, tag("share", disk.Share), tag("gib", strconv.Itoa(disk.SizeGiB)))
+	}
 	if disk.Point != "" {
 		tags = append(tags, tag("point", disk.Point))
 	}
@@ -135,7 +156,7 @@ func (r resticRepository) store(ctx context.Context, disk hcp.BackupDisk, conten
 	if content.Changes != nil {
 		return r.storeChanges(ctx, disk.Parent, content, tags)
 	}
-	return r.restic.Backup(ctx, restic.File{Name: diskFile, Size: content.Size, Send: content.Send, TempDir: content.TempDir}, tags)
+	return r.restic.Backup(ctx, restic.File{Name: fileOf(disk), Size: content.Size, Send: content.Send, TempDir: content.TempDir}, tags)
 }
 
 func tag(name, value string) string { return name + "=" + url.QueryEscape(value) }
@@ -144,8 +165,8 @@ func (r resticRepository) Load(ctx context.Context, disk hcp.BackupDisk, to io.W
 	if err := r.mustExist(ctx); err != nil {
 		return err
 	}
-	n, err := r.restic.Dump(ctx, disk.Snapshot, diskFile, to)
-	if size := hcp.StoredBytes(disk.SizeGiB, disk.Key != ""); err == nil && n != size {
+	n, err := r.restic.Dump(ctx, disk.Snapshot, fileOf(disk), to)
+	if size := sizeOf(disk); err == nil && size > 0 && n != size {
 		return Damaged(fmt.Errorf("the snapshot %s has %d bytes instead of %d", disk.Snapshot, n, size))
 	}
 	if errors.Is(err, restic.ErrDamaged) { // The storage may have gone away during the read.

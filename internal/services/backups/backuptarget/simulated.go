@@ -65,7 +65,8 @@ func (s simulated) Ledger() Ledger { return s.ledger }
 // Snapshots finds a wrong password by the manifests, because nothing else is encrypted.
 func (s simulated) Snapshots(ctx context.Context) (all []Snapshot, err error) {
 	files, err := fs.Glob(os.DirFS(s.dir), "*/*.qcow2")
-	for _, file := range files {
+	archives, _ := fs.Glob(os.DirFS(s.dir), "*/"+shareFile) // Only a bad pattern fails.
+	for _, file := range append(files, archives...) {
 		key, _ := os.ReadFile(filepath.Join(s.dir, file+keyExt)) // Only an encrypted disk has one.
 		all = append(all, Snapshot{ID: file, Backup: filepath.Dir(file), Key: string(key)})
 	}
@@ -90,6 +91,9 @@ func (simulated) Holes(context.Context, hcp.BackupDisk) []drivers.DiskRange { re
 func (s simulated) Check(ctx context.Context) error {
 	all, err := s.Snapshots(ctx)
 	for _, snapshot := range all {
+		if filepath.Base(snapshot.ID) == shareFile {
+			continue
+		}
 		if content, err := os.ReadFile(filepath.Join(s.dir, snapshot.ID)); err == nil && !bytes.HasPrefix(content, []byte("QFI\xfb")) {
 			return Damaged(errors.New(snapshot.ID + " is not a qcow2 image"))
 		}
@@ -111,6 +115,9 @@ func (s simulated) Create(context.Context) error { return classify(os.MkdirAll(s
 
 func (s simulated) Save(_ context.Context, b hcp.Backup, disk hcp.BackupDisk, content diskcopy.Stream) (hcp.BackupDisk, error) {
 	disk.Snapshot = filepath.Join(b.ID, url.QueryEscape(disk.Name)+".qcow2")
+	if disk.Share != "" {
+		disk.Snapshot = filepath.Join(b.ID, shareFile)
+	}
 	if err := os.MkdirAll(filepath.Join(s.dir, b.ID), 0o700); err != nil {
 		return disk, classify(err)
 	}
@@ -118,6 +125,13 @@ func (s simulated) Save(_ context.Context, b hcp.Backup, disk hcp.BackupDisk, co
 	if err == nil {
 		disk.ReadBytes = hcp.StoredBytes(disk.SizeGiB, disk.Key != "")
 		disk.AddedBytes, err = content.Size, errors.Join(content.Send(to), to.Close())
+	}
+	if _, isOfContent := errors.AsType[*hcp.Error](err); isOfContent && disk.Share != "" {
+		return disk, err
+	}
+	if err == nil && disk.Share != "" {
+		disk.ReadBytes, err = copyFile(io.Discard, to.Name())
+		disk.AddedBytes = disk.ReadBytes
 	}
 	if err == nil && disk.Key != "" {
 		err = os.WriteFile(filepath.Join(s.dir, disk.Snapshot+keyExt), []byte(disk.Key), 0o600)

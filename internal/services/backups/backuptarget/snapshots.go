@@ -21,6 +21,9 @@ type Snapshot struct {
 	Disk   string
 	// Key and Wrapped are as in hcp.BackupDisk.
 	Key, Wrapped string
+	// Share and SizeGiB are as in hcp.BackupDisk. Only the snapshot of a share has them.
+	Share   string
+	SizeGiB int
 	// Disks is how many disks the whole backup has. Release 48b4a5ad did not record it.
 	Disks int
 }
@@ -40,9 +43,10 @@ func (r resticRepository) Snapshots(ctx context.Context) ([]Snapshot, error) {
 	for _, s := range all {
 		tags, _ := url.ParseQuery(strings.Join(s.Tags, "&")) // Other programs' tags need not be valid.
 		disks, _ := strconv.Atoi(tags.Get("disks"))
+		gib, _ := strconv.Atoi(tags.Get("gib"))
 		snapshots = append(snapshots, Snapshot{
 			ID: s.ID, Time: s.Time, Backup: tags.Get("backup"), Source: tags.Get("source"), Disk: tags.Get("disk"), Disks: disks,
-			Key: tags.Get("key"), Wrapped: tags.Get("wrapped"),
+			Key: tags.Get("key"), Wrapped: tags.Get("wrapped"), Share: tags.Get("share"), SizeGiB: gib,
 		})
 	}
 	return snapshots, classify(err)

@@ -48,6 +48,9 @@ type Summary struct {
 	ReadBytes  int64  `json:"total_bytes_processed"`
 }
 
+// UnknownSize is the Size of a File whose length only its Send finds out.
+const UnknownSize = -1
+
 // File is the content of a snapshot.
 type File struct {
 	Name string
@@ -66,7 +69,15 @@ func (r Repository) Backup(ctx context.Context, f File, tags []string) (Summary,
 		args = append(args, "--tag="+tag)
 	}
 	var out report
-	err := r.run(ctx, call{args: args, tempDir: f.TempDir, stdin: f.Send, stdout: &out})
+	var sent counter
+	send := func(w io.Writer) error {
+		sent = counter{to: w}
+		return f.Send(&sent)
+	}
+	err := r.run(ctx, call{args: args, tempDir: f.TempDir, stdin: send, stdout: &out})
+	if f.Size == UnknownSize {
+		f.Size = sent.n
+	}
 	if err == nil && (out.Snapshot == "" || out.ReadBytes != f.Size) {
 		err = fmt.Errorf("restic stored %d of %d bytes as the snapshot %q", out.ReadBytes, f.Size, out.Snapshot)
 	}

@@ -15,6 +15,9 @@ import (
 //go:embed mount.py
 var mount string
 
+// python is the one for which Ceph's packages install their bindings.
+const python = "/usr/bin/python3"
+
 // The calls that can follow it.
 const printIsEmpty, printInode = "print_is_empty()\n", "print_inode()\n"
 
@@ -25,7 +28,7 @@ func inMount[T any](ctx context.Context, s storage, dir, program string, killed 
 	ended := make(chan error, 1)
 	go func() {
 		ctx := context.WithoutCancel(ctx)
-		err := s.run(ctx, &result, "/usr/bin/python3", "-I", "-c", mount+program, s.fileSystem, dir, s.user)
+		err := s.run(ctx, &result, python, "-I", "-c", mount+program, s.fileSystem, dir, s.user)
 		if wasKilled(err) {
 			killed(ctx)
 		}

@@ -83,26 +83,35 @@ func (s storage) subvolume(ctx context.Context, into any, verb string, args ...s
 // ENOENT alone is no proof, because a file system or a pool that is missing causes it too.
 var noSubvolume = regexp.MustCompile(`ENOENT: subvolume (group )?'[^']*' (does not exist|is removed and has only snapshots retained)`)
 
-// run passes the key in the environment, which other users cannot read.
+// environment has the key, because other users could read it in the arguments.
+func (s storage) environment() []string {
+	return []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8", "CEPH_CONF=/dev/null",
+		fmt.Sprintf("CEPH_ARGS=--id=%s --mon-host=%s --key=%s --keyring=/dev/null --log-file= --admin-socket=", s.user, s.monitors, s.key)}
+}
+
 func (s storage) run(ctx context.Context, into any, program string, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "LC_ALL=C.UTF-8", "CEPH_CONF=/dev/null",
-		fmt.Sprintf("CEPH_ARGS=--id=%s --mon-host=%s --key=%s --keyring=/dev/null --log-file= --admin-socket=", s.user, s.monitors, s.key)}
+	cmd.Env = s.environment()
 	out, err := cmd.Output()
 	if into != nil && err == nil {
 		err = json.Unmarshal(out, into)
 	}
 	if err == nil {
 		return nil
-	} else if noSubvolume.Match(stderr.Bytes()) {
+	}
+	return s.failure(program, cmp.Or(ctx.Err(), err), &stderr)
+}
+
+func (s storage) failure(program string, cause error, stderr *bytes.Buffer) error {
+	if noSubvolume.Match(stderr.Bytes()) {
 		return filestore.Lost()
 	}
 	lines := strings.Split(strings.ReplaceAll(strings.TrimSpace(stderr.String()), s.key, "KEY"), "\n")
-	return unavailable(fmt.Errorf("%s: %w: %.500s", program, cmp.Or(ctx.Err(), err), lines[len(lines)-1]))
+	return unavailable(fmt.Errorf("%s: %w: %.500s", program, cause, lines[len(lines)-1]))
 }
 
 func unavailable(cause error) error {

@@ -36,7 +36,7 @@ func (s storage) Create(ctx context.Context, volume string, owner hcp.ProjectID,
 			err = s.subvolume(ctx, nil, "create", volume, "--size", fmt.Sprint(limitBytes), "--mode", "1777", "--namespace-isolated")
 		}
 	}
-	if err != nil {
+	if err != nil || owner == "" {
 		return err
 	}
 	return s.subvolume(ctx, nil, "metadata set", volume, "project", string(owner))

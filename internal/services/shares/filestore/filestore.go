@@ -19,7 +19,7 @@ func ProviderType() backend.Type { return backend.Type{Service: Service, Feature
 // and returns Lost for a volume that does not exist, unless it creates or removes something.
 type Storage interface {
 	backend.Backend
-	// Create leaves the files and the limit of an existing volume as they are.
+	// Create leaves the files and the limit of an existing volume as they are. A later call can give an owner to one without.
 	Create(ctx context.Context, volume string, owner hcp.ProjectID, limitBytes int64) error
 	// Resize returns BelowUsage instead of lowering the limit that far.
 	Resize(ctx context.Context, volume string, limitBytes int64) error
@@ -43,6 +43,11 @@ type Storage interface {
 	Snapshot(ctx context.Context, volume, name string) (path string, _ error)
 	Snapshots(ctx context.Context, volume string) ([]string, error)
 	RemoveSnapshot(ctx context.Context, volume, name string) error
+
+	// ReadFiles walks the directory that Snapshot has returned. It fails if it stalls, and has no other time limit.
+	ReadFiles(ctx context.Context, volume, dir string, visit Visit) error
+	// WriteFiles fills an empty volume, with the same time limit. It trusts the walk, and cannot be repeated.
+	WriteFiles(ctx context.Context, volume string, walk Walk) error
 }
 
 // Usage lags behind writes by some seconds.

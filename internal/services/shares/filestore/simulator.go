@@ -1,6 +1,7 @@
 package filestore
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -19,6 +20,7 @@ type Simulator struct {
 	volumes   map[string]volume
 	snapshots map[string]snapshot
 	removed   map[string]bool
+	files     map[string][]SimulatedFile // by volume, and by the directory of a snapshot
 }
 
 type volume struct {
@@ -36,7 +38,9 @@ func (s snapshot) Needs() []string  { return []string{s.Volume} }
 
 // NewSimulator returns one without volumes.
 func NewSimulator() *Simulator {
-	return &Simulator{volumes: map[string]volume{}, snapshots: map[string]snapshot{}, removed: map[string]bool{}}
+	return &Simulator{
+		volumes: map[string]volume{}, snapshots: map[string]snapshot{}, removed: map[string]bool{}, files: map[string][]SimulatedFile{},
+	}
 }
 
 // Driver returns the driver whose connections lead to the simulator.
@@ -102,9 +106,12 @@ func (c connection) find(name string, change func(*Simulator, volume) error) (v 
 
 func (c connection) Create(_ context.Context, name string, owner hcp.ProjectID, limitBytes int64) error {
 	return c.do(func(s *Simulator) error {
-		if _, exists := s.volumes[name]; !exists {
-			s.volumes[name], s.removed[name] = volume{name, owner, Usage{LimitBytes: limitBytes}}, false
+		v, exists := s.volumes[name]
+		if !exists {
+			v = volume{ID: name, Usage: Usage{LimitBytes: limitBytes}}
 		}
+		v.Owner = cmp.Or(owner, v.Owner)
+		s.volumes[name], s.removed[name] = v, false
 		return nil
 	})
 }
@@ -127,6 +134,7 @@ func (c connection) Remove(_ context.Context, name string) error {
 			return HasSnapshots()
 		}
 		delete(s.volumes, name)
+		delete(s.files, name)
 		s.removed[name] = true
 		return nil
 	})
@@ -164,10 +172,12 @@ func (c connection) IsEmpty(_ context.Context, name string) (bool, error) {
 
 func (c connection) Snapshot(_ context.Context, of, name string) (string, error) {
 	_, err := c.find(of, func(s *Simulator, _ volume) error {
-		s.snapshots[name] = snapshot{name, of}
+		if _, exists := s.snapshots[name]; !exists {
+			s.snapshots[name], s.files[snapshotDir(name)] = snapshot{name, of}, s.files[of]
+		}
 		return nil
 	})
-	return ".snap/_" + name + "_1", err
+	return snapshotDir(name), err
 }
 
 func (c connection) Snapshots(_ context.Context, of string) (names []string, err error) {
@@ -186,6 +196,7 @@ func (c connection) RemoveSnapshot(_ context.Context, of, name string) error {
 	return c.do(func(s *Simulator) error {
 		if s.snapshots[name].Volume == of {
 			delete(s.snapshots, name)
+			delete(s.files, snapshotDir(name))
 		}
 		return nil
 	})
