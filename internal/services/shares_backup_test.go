@@ -53,7 +53,8 @@ func (w *shareBackupWorld) createShare(spec body) (id string) {
 }
 
 func (w *shareBackupWorld) addFolder(folder string) backuptarget.Target {
-	p := backend.Provider{ID: "prov_nas", Name: "nas", Service: backuptarget.Service, Driver: "backup-folder", Endpoint: folder}
+	id := ident.Random().New(hcp.KindProvider)
+	p := backend.Provider{ID: id, Name: "nas", Service: backuptarget.Service, Driver: "backup-folder", Endpoint: folder}
 	w.put(persistence.Record{Kind: persistence.RecordProvider, ID: p.ID, Name: p.Name, Parent: string(p.Service)}, p)
 	all, err := backuptarget.List(w.t.Context(), w.Store)
 	w.must(err)
