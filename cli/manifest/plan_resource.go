@@ -219,7 +219,8 @@ func (in *inventory) differs(spec *Resource, now v1.Resource, f v1.KindField) bo
 	if id := in.resolvedID(now, f); id != "" && want != "" {
 		return in.candidates[f.Names].Differs(want.(string), storedValue(now, f).(string), id)
 	}
-	if f.OrAddress && want == storedValue(now, f) { // It may be the ID of a deleted VM, as an export has it.
+	// It may be the ID of a deleted VM or source, as an export has it.
+	if (f.OrAddress || f.Edge == hcp.EdgeBacksUp) && want == storedValue(now, f) {
 		return false
 	}
 	if want == "" { // This also clears the ID of a deleted VM, which would exclude another source or target.

@@ -23,6 +23,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 	"github.com/lotuscloud/hcp/internal/services/shares"
+	"github.com/lotuscloud/hcp/internal/services/shares/filestore"
 	"github.com/lotuscloud/hcp/internal/services/shares/filetest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -173,6 +174,44 @@ func TestAFailedCopyOfAShareLeavesNothing(t *testing.T) {
 	w.must(err)
 	w.restore("invalid_archive", "good")
 	w.expectHas(w.owner().ID, false)
+	w.run("", "share delete orders", nil)
+}
+
+// heldReads reads no files until its context ends.
+type heldReads struct {
+	filestore.Storage
+	began chan struct{}
+}
+
+func (h heldReads) ReadFiles(ctx context.Context, _, _ string, _ filestore.Visit) error {
+	h.began <- struct{}{}
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestARunningBackupHoldsItsShareUntilItIsCancelled(t *testing.T) {
+	t.Parallel()
+	began := make(chan struct{}, 1)
+	hold := func(f *fileStorage) {
+		f.Providers.Drivers["sim"] = backend.Driver{Service: filestore.Service, Open: func(c backend.Config) (backend.Backend, error) {
+			b, err := f.Driver().Open(c)
+			return heldReads{b.(filestore.Storage), began}, err
+		}}
+	}
+	w := &shareBackupWorld{shareWorld: newShareWorld(t, hold)}
+	share := w.createShare(body{})
+	answer, err := w.submit("backup create b", body{"share": "orders"})
+	w.must(err)
+	w.await("the backup reads", func() bool { return len(began) > 0 })
+	w.must(w.files.RemoveLeftSnapshots(t.Context()))
+	w.expectSnapshots(share, w.backup("b").ID)
+	w.run("in_use", "share delete orders", nil)
+
+	_, err = w.Command(hcp.VerbCancel, w.Job(answer.Job))
+	w.must(err)
+	w.await("the backup has ended", func() bool { return w.Job(answer.Job).State.Final() })
+	w.expectSnapshots(share)
+	w.forceDelete(hcp.JobSucceeded)
 }
 
 func TestATemporarySnapshotIsNotTheTenants(t *testing.T) {

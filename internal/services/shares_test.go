@@ -60,9 +60,14 @@ type shareWorld struct {
 	storage filestore.Storage
 }
 
-func newShareWorld(t *testing.T) *shareWorld {
+func newShareWorld(t *testing.T, changes ...func(*fileStorage)) *shareWorld {
 	w := &shareWorld{}
-	played := newPlayedWorld(t, shareKinds(), nfs.Service, shares.KindShare, func(k *kindtest.World) { w.files.register(k, t) })
+	played := newPlayedWorld(t, shareKinds(), nfs.Service, shares.KindShare, func(k *kindtest.World) {
+		w.files.register(k, t)
+		for _, change := range changes {
+			change(&w.files)
+		}
+	})
 	w.pairWorld = newPairWorld(played, func(c nfs.Config) any { return nfs.Status{Rules: c.Rules, IsServing: true} })
 	var err error
 	w.storage, err = filestore.Use(t.Context(), w.files.Providers)

@@ -154,7 +154,7 @@ func removeIfEmpty(ctx context.Context, s *Share) error {
 	if err == nil {
 		err = checkRemovable(ctx, s.Job.Store, storage, s, false)
 	}
-	if err == nil || filestore.IsLost(err) {
+	if err == nil {
 		return storage.Remove(ctx, s.ID)
 	} else if hcp.IsCode(err, hcp.CodeConflict) {
 		return nil
