@@ -14,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
+	"github.com/lotuscloud/hcp/internal/services/backups"
 	"github.com/lotuscloud/hcp/internal/services/networking"
 	"github.com/lotuscloud/hcp/internal/services/servicevms"
 	"github.com/lotuscloud/hcp/internal/services/servicevms/protocol"
@@ -24,7 +25,7 @@ import (
 )
 
 func shareKinds() kind.Registry {
-	return slices.Concat(networking.Kinds(), servicevms.Kinds(), shares.Kinds())
+	return slices.Concat(networking.Kinds(), servicevms.Kinds(), shares.Kinds(), backups.Kinds())
 }
 
 // fileStorage is a simulated provider, and the service that uses it.
@@ -59,9 +60,14 @@ type shareWorld struct {
 	storage filestore.Storage
 }
 
-func newShareWorld(t *testing.T) *shareWorld {
+func newShareWorld(t *testing.T, changes ...func(*fileStorage)) *shareWorld {
 	w := &shareWorld{}
-	played := newPlayedWorld(t, shareKinds(), nfs.Service, shares.KindShare, func(k *kindtest.World) { w.files.register(k, t) })
+	played := newPlayedWorld(t, shareKinds(), nfs.Service, shares.KindShare, func(k *kindtest.World) {
+		w.files.register(k, t)
+		for _, change := range changes {
+			change(&w.files)
+		}
+	})
 	w.pairWorld = newPairWorld(played, func(c nfs.Config) any { return nfs.Status{Rules: c.Rules, IsServing: true} })
 	var err error
 	w.storage, err = filestore.Use(t.Context(), w.files.Providers)
