@@ -136,10 +136,10 @@ func TestEveryOptionalBodyFieldIsClassified(t *testing.T) {
 		CreateBinding.org CreateBinding.project CreateImage.clusters CreateImage.orgs
 		CreatePolicy.actions CreatePolicy.org CreatePolicy.project DistributeImage.clusters PickVMs.failed_of PickVMs.filter
 		PickVMs.labels PickVMs.vms ZoneMember.pool CreateEventConsumer.types RestoreInPlace.disks UpdateNetwork.clusters
-		CreateIPPool.projects UpdateIPPool.projects AdoptQueue.project`)
+		CreateIPPool.projects UpdateIPPool.projects AdoptQueue.project AdoptOrphans.ids AdoptOrphans.project`)
 	harmless := strings.Fields(`CordonHost.reason JoinRegion.rename CompareVM.ssh_keys CompareVM.user_data
 		CustomEvent.data CustomEvent.data_base64 CustomEvent.datacontenttype CustomEvent.dataschema CustomEvent.subject
-		ImportBackups.after ApplyWithheld.resources AdoptBucket.labels AdoptBucket.name AdoptQueue.name
+		ImportBackups.after ApplyWithheld.resources AdoptBucket.labels AdoptBucket.name AdoptQueue.name AdoptOrphans.name AdoptOrphans.zone
 		CloneVM.addresses CloneVM.description CloneVM.expires_at CloneVM.labels CloneVM.networks
 		AdoptMachine.description AdoptMachine.labels CreateFreeze.target CreateImage.url CreateNetwork.cidr
 		CreateNetwork.allocation_range UpdateNetwork.allocation_range CreateNetwork.dns CreateNetwork.gateway CreatePolicy.message CreateReservation.image CreateVM.addresses CreateVM.description

@@ -41,6 +41,7 @@ func TestEveryCollectionHasAGetOfOneItem(t *testing.T) {
 		"ops.queues.orphans":            "what the database of the messages has",
 		"ops.buckets.orphans":           "what the provider reports",
 		"ops.system.orphans":            "what the providers report",
+		"ops.system.forget":             "records that no longer exist",
 		"ops.system.unhealthy":          "a report about the resources of all kinds",
 		"ops.system.delete_backup":      "read with ops.system.backups",
 		"ops.system.withheld":           "a field of each resource",

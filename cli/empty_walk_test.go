@@ -131,7 +131,8 @@ func emptyCases() map[string]emptyCase {
 	add(emptyCase{refused: serverFlags}, "backup-target check")
 	add(emptyCase{refused: serverFlags + "repository"}, "backup-target adopt, backup-target release")
 	add(emptyCase{refused: serverFlags + "key-file repository"}, "backup-target import")
-	add(emptyCase{refused: serverFlags + "reason"}, `system apply-withheld`)
+	add(emptyCase{refused: serverFlags + "reason"}, `system apply-withheld, system forget`)
+	add(emptyCase{refused: projectFlags + "name zone"}, `system adopt`)
 	add(emptyCase{refused: serverFlags}, "system backup create, system backup delete")
 	add(emptyCase{refused: serverFlags + "reason"}, `break-glass open, job abandon, system freeze, system resume,
 		system rotate-data-keys, system rotate-key, user update`)

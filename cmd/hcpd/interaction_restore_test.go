@@ -5,20 +5,23 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
+	"persistence"
 	"regexp"
 	"slices"
 	"strings"
 
 	v1 "github.com/lotuscloud/hcp/api/v1"
+	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
-	"github.com/lotuscloud/hcp/internal/services/shares"
 )
 
 // story is what happens to one resource after the store's backup, and what must hold once that backup has been restored.
 type story struct{ afterBackup, afterRestore func() }
 
-// checkRestore restores an older store. That opens no access, removes no data, and reports what it withholds or does not know.
+// checkRestore restores an older store. That opens no access, removes no data, frees no address that is in use, and
+// reports what it withholds. What is newer can be adopted.
 func checkRestore(l *lab, k kind.Kind) {
 	example := variant{Kind: k}
 	stories := []story{changedLater(l.newProject(), example, false), changedLater(l.newProject(), example, true)}
@@ -155,8 +158,13 @@ func deletedLater(p *project, v variant) story {
 func createdLater(p *project, v variant) story {
 	p.bodyOf(v) // What it refers to is in the backup.
 	var r *item
+	var held []resource.Address
+	var declared string
 	return story{
-		afterBackup: func() { r = p.create(v) },
+		afterBackup: func() {
+			r = p.create(v)
+			held, declared = p.heldAddresses(), declarationOf(p.ok("GET", r.path, nil))
+		},
 		afterRestore: func() {
 			p.expect(p.send("GET", r.path, nil).refusal != "", "the restored store has a resource that is newer than the backup")
 			removed := r.own.without(p.contents())
@@ -166,25 +174,50 @@ func createdLater(p *project, v variant) story {
 					p.await("operators are told about "+key, func() bool { return strings.Contains(p.unknown(key), uniquePart(key)) })
 				}
 			}
+			for _, a := range held {
+				holders, err := p.plane.store.AddressesOf(p.t.Context(), a.Network, a.IP)
+				p.expect(err == nil && len(holders) > 0, "%s can be given out again: %v", a.IP, err)
+			}
+
+			former := p.orphan(r.id)
+			p.expect(former.Name == r.name && (v.OpsScope || former.Project == p.id), "it is listed as %+v", former)
+			p.hcpctlOK("", "", "system adopt --yes "+r.id)
+			adopted := declarationOf(p.ok("GET", r.path, nil))
+			p.expect(adopted == declared, "it was adopted as %s, and it was %s", adopted, declared)
+			removed = r.own.without(p.settled())
+			p.expect(len(removed) == 0, "its adoption has removed %+v", removed)
+			for _, o := range p.orphans() {
+				p.expect(o.Parent != r.id, "its adoption has left the part %+v", o)
+			}
 		},
 	}
 }
 
+func declarationOf(r reply) string {
+	return fmt.Sprint(r.resource["id"], r.resource["name"], r.resource["generation"], r.resource["owner"], r.resource["created_at"])
+}
+
+// heldAddresses returns those of the project's resources and VMs, and of their parts.
+func (p *project) heldAddresses() (held []resource.Address) {
+	for _, project := range []hcp.ProjectID{p.id, p.id.System()} {
+		for _, r := range p.stored(project) {
+			held = append(held, r.Addresses...)
+		}
+		vms, err := p.plane.store.ListVMs(p.t.Context(), persistence.VMFilter{Project: project, Page: persistence.Page{Limit: 100}})
+		p.must(err)
+		for _, known := range vms {
+			for _, nic := range known.VM.NICs {
+				held = append(held, resource.Address{Network: nic.Network, IP: nic.IP()})
+			}
+		}
+	}
+	return held
+}
+
 // unknown returns the report in which operators find something that the store has no record of.
 func (p *project) unknown(key string) string {
-	switch sort, _, _ := strings.Cut(key, " "); {
-	case sort == "machine":
-		return p.hcpctlOK("", "", "cluster orphans local-sim -o json").stdout
-	case sort == "disk":
-		return p.hcpctlOK("", "", "cluster orphans local-sim --volumes -o json").stdout
-	case sort == "backup":
+	if strings.HasPrefix(key, "backup ") {
 		return p.hcpctlOK("", "", "backup-target import sim-backup --dry-run -o json "+p.name).stdout
-	case strings.HasPrefix(key, objectstore.BucketPrefix):
-		return p.hcpctlOK("", "", "bucket orphans -o json").stdout
-	case isOfKind(shares.KindShare, key):
-		return p.hcpctl("", "", "system status -o json").stdout
-	case isOfKind(shares.KindSnapshot, key):
-		return p.ok("GET", p.targets["share"].path+"/usage", nil).text
 	}
 	return p.hcpctlOK("", "", "system orphans -o json").stdout
 }

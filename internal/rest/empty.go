@@ -10,7 +10,9 @@ import (
 // scopeFields are the body fields that select what a change applies to, on any route.
 // Omitting one means "all" or a default, so an empty one must not be treated as omitted.
 // The SDK omits them when they are not set.
-var scopeFields = []string{"actions", "cluster", "clusters", "disks", "org", "orgs", "owner", "pool", "project", "projects", "to_host"}
+var scopeFields = []string{
+	"actions", "cluster", "clusters", "disks", "ids", "org", "orgs", "owner", "pool", "project", "projects", "to_host",
+}
 
 // pickFields are the fields of v1.PickVMs that select VMs.
 var pickFields = []string{"failed_of", "filter", "labels", "vms"}

@@ -25,6 +25,7 @@ type Change struct {
 	Claims  []persistence.CapacityChange
 	// addresses that are given back
 	Addresses  []persistence.AddressChange
+	HeldClaims []persistence.HeldClaims
 	Secrets    []persistence.SecretChange
 	Deliveries *persistence.DeliveryChange
 	Event      hcp.EventType // empty: none
@@ -111,6 +112,7 @@ func (s *Server) Commit(c *Call, ch Change) (Answer, error) {
 		commit.Audit = append(commit.Audit, c.AuditRow("ok", ch.Status))
 	}
 	commit.Needs, commit.Deliveries, commit.Secrets = ch.Needs, ch.Deliveries, ch.Secrets
+	commit.HeldClaims = ch.HeldClaims
 	if c.SetupLock != nil {
 		commit.Records = append([]persistence.RecordChange{*c.SetupLock}, commit.Records...)
 	}

@@ -52,7 +52,7 @@ func forgetOrphans(s *rest.Server, c *rest.Call) (rest.Answer, error) {
 		out.Items = append(out.Items, v.view(o))
 	}
 	return s.Commit(c, rest.Change{Records: discard.Records, Addresses: discard.Addresses, Secrets: discard.Secrets,
-		Subject: hcp.LRNOf("system", "orphans"), Status: http.StatusOK, Body: out})
+		HeldClaims: discard.HeldClaims, Subject: hcp.LRNOf("system", "orphans"), Status: http.StatusOK, Body: out})
 }
 
 func isOrBelongsTo(id string, named []string, parents map[string]string) bool {

@@ -10,9 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
