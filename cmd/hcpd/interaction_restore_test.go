@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
-	"persistence"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/buckets/objectstore"
+	"github.com/lotuscloud/hcp/persistence"
 )
 
 // story is what happens to one resource after the store's backup, and what must hold once that backup has been restored.

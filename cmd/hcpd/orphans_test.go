@@ -103,7 +103,6 @@ func TestAnAdoptionThatIsRefusedChangesNothingAndDoesNotBlockTheRunbook(t *testi
 		n.ok("vm create web" + smallVM)
 		n.ok("vm create gone" + smallVM)
 		web, gone := n.value("vm get web --jq .id"), n.value("vm get gone --jq .id")
-		ref := n.value("ops vm get " + gone + " --jq .provider_ref.id")
 		n.restore()
 
 		n.refused("ops system adopt --yes "+web, "--name")
@@ -114,7 +113,7 @@ func TestAnAdoptionThatIsRefusedChangesNothingAndDoesNotBlockTheRunbook(t *testi
 		n.resume()
 		l.await("the providers are compared", func() bool { return l.hcpctl("", "", "system orphans").succeeded })
 		n.refused("ops system forget --yes --reason test "+gone, "still has")
-		n.outOfBand(simapi.OOBRequest{Action: simapi.OOBDelete, ID: ref})
+		n.outOfBand(simapi.OOBRequest{Verb: "delete", VM: gone})
 		n.ok("ops system forget --yes --reason test " + gone)
 		l.awaitStep("records_refused")
 
