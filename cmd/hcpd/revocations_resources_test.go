@@ -104,7 +104,7 @@ func TestAClockThatIsBehindAtTheResumeWithholdsTheSame(t *testing.T) {
 		n.resume()
 		restore, err := keyvault.ReadRestore(t.Context(), l.plane.store)
 		l.expect(err == nil && restore.Withholds(deleted.Resource.Meta), "the secret is not withheld: %v", err)
-		n.ok("ops key restored", id)
+		n.ok("ops key restored -o json", id)
 	})
 }
 

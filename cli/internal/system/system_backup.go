@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ var systemBackupListing = command.Listing[v1.SystemBackup]{
 		{Head: "NAME", Keep: true, Cell: func(_ *command.App, b v1.SystemBackup) string { return b.Name }},
 		{Head: "STATE", State: true, Keep: true, Cell: func(_ *command.App, b v1.SystemBackup) string { return b.State }},
 		{Head: "CREATED", Cell: func(a *command.App, b v1.SystemBackup) string { return a.When(b.CreatedAt) }},
-		{Head: "SIZE", Right: true, Cell: func(_ *command.App, b v1.SystemBackup) string { return megabytes(b.Bytes) }},
+		{Head: "SIZE", Right: true, Cell: func(_ *command.App, b v1.SystemBackup) string { return backupSize(b.Bytes) }},
 		{Head: "VERIFIED", Cell: func(_ *command.App, b v1.SystemBackup) string {
 			if b.Verified {
 				return "yes"
@@ -35,6 +36,14 @@ var systemBackupListing = command.Listing[v1.SystemBackup]{
 		{Head: "TARGET", Keep: true, Cell: func(_ *command.App, b v1.SystemBackup) string { return b.Target }},
 		{Head: "MASTER KEY", Cell: func(_ *command.App, b v1.SystemBackup) string { return strings.ReplaceAll(b.MasterKey, "_", " ") }},
 	},
+}
+
+// backupSize keeps the backup of a small installation from looking empty.
+func backupSize(n int64) string {
+	if 0 < n && n < 1e6 {
+		return strconv.FormatInt((n+999)/1000, 10) + " kB"
+	}
+	return megabytes(n)
 }
 
 func systemBackupList(a *command.App) *cobra.Command {

@@ -31,8 +31,8 @@ type found struct {
 // keptBegun is enough for a restored store to know its backup until it has seen the target.
 const keptBegun = 20
 
-func (s *state) begin(name string) {
-	s.Begun = append(s.Begun[max(len(s.Begun)+1-keptBegun, 0):], name)
+func (s *state) begin(name, keyID string) {
+	s.Begun = append(s.Begun[max(len(s.Begun)+1-keptBegun, 0):], found{Name: name, KeyID: keyID})
 }
 
 func (s state) places() []found { return slices.Concat(s.Locals, s.Copies) }
@@ -40,10 +40,8 @@ func (s state) places() []found { return slices.Concat(s.Locals, s.Copies) }
 // isHeld reports whether a backup is not from this store's own past. One from after the restore point may have the only
 // copy of later keys, and no newer backup replaces it, so only an operator removes it. No clock is involved.
 func (s state) isHeld(name string) bool {
-	if name == s.Local.Name || slices.Contains(s.Begun, name) {
-		return false
-	}
-	return !slices.ContainsFunc(s.places(), func(f found) bool { return f.Name == name && !f.IsHeld })
+	isOwn := func(f found) bool { return f.Name == name && !f.IsHeld }
+	return name != s.Local.Name && !slices.ContainsFunc(s.Begun, isOwn) && !slices.ContainsFunc(s.places(), isOwn)
 }
 
 func (s state) isDeleted(name string) bool {
@@ -55,7 +53,7 @@ func (s state) complete(f found) found {
 	if f.Name == s.Local.Name {
 		f.KeyID, f.Flaw = cmp.Or(f.KeyID, s.Local.KeyID), s.Local.Flaw
 	}
-	for _, other := range s.places() {
+	for _, other := range slices.Concat(s.places(), s.Begun) {
 		if other.Name == f.Name {
 			f.KeyID, f.Flaw = cmp.Or(f.KeyID, other.KeyID), cmp.Or(f.Flaw, other.Flaw)
 		}

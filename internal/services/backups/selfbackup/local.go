@@ -95,7 +95,8 @@ func (k *Keeper) yieldSpace(s state) error {
 // write falls back to the store alone, so that damaged messages, or too many, do not leave the tenants' keys without a backup.
 func (k *Keeper) write(ctx context.Context, s *situation) error {
 	name := nameAt(s.now)
-	_ = k.update(ctx, func(stored *state) { stored.begin(name) }) // A store that refuses writes needs a backup all the more.
+	// A store that refuses writes needs a backup all the more.
+	_ = k.update(ctx, func(stored *state) { stored.begin(name, s.keyID) })
 	try := func(withAnnexes bool) error {
 		return k.guarded(ctx, func(ctx context.Context) error { return k.writeAs(ctx, name, withAnnexes) })
 	}

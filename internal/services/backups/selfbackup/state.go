@@ -25,8 +25,8 @@ type state struct {
 	// Locals are the backups on the nodes, and Copies those on the target of Copy.
 	Locals []found `json:"locals,omitempty"`
 	Copies []found `json:"copies,omitempty"`
-	// Begun has the names of the last attempts. Each is recorded before its snapshot, so that a backup knows itself.
-	Begun []string `json:"begun,omitempty"`
+	// Begun are the last attempts. Each is recorded before its snapshot, so that a backup knows itself.
+	Begun []found `json:"begun,omitempty"`
 	// Requests counts how often operators have asked for a backup.
 	Requests int `json:"requests,omitempty"`
 }
