@@ -71,6 +71,7 @@ var roles = []Role{
 	role(CloudOperator, hcp.ScopeOps, opsReads(), hostActions(), guestActions(), []Action{ClusterProbe, ProviderCheck, ClusterMaintenance, ClusterOrphans, ImageWrite, FlavorWrite,
 		ClusterVerify,
 		OpsBackupImport,
+		SystemBackup,
 		BucketAdopt,
 		QueueAdopt,
 		OrgWrite, ProjectWrite, QuotaWrite, BindingRead, BindingWrite, UserRead, UserWrite, GroupWrite, RoleWrite, AccountWrite, OpsAuditRead, FreezeWrite, OpsJobRepair, SystemResume, ClusterAdopt, OpsVMUnmanage, OpsEndConsole, OpsRDPConsole, OpsEventConsumerWrite, PolicyWrite}),

@@ -32,6 +32,8 @@ var homonyms = map[string][]string{
 	"cli/manifest/plan_independent_volume.go": {"key"}, // a field of a volume
 	"internal/clients/costrows/costrows.go":   {"key"}, // a CSV column
 
+	"cli/internal/system/system_backup.go": {"backup"}, // of HCP itself
+
 	"api/client/certificate.go": {"certificate"}, // a word in TLS alerts
 
 	// Access keys, idempotency keys and HCP's own keys, and what the store seals.

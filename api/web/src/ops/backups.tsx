@@ -45,7 +45,9 @@ function backUp({ api, can }: Workspace): Operation {
     label: "Back up now",
     title: "Back up HCP",
     isAllowed: can("ops.system.backup"),
-    about: <p>HCP writes a backup, verifies it with a test restore, and then copies it to the default backup target.</p>,
+    about: (
+      <p>HCP writes a backup, verifies it with a test restore, and then copies it to the default backup target.</p>
+    ),
     call: () => ({ method: "POST", path }),
     command: () => ["system", "backup", "create"],
     result: backupResult,
@@ -81,8 +83,8 @@ function Notices({ all }: { all: Backups }): ReactNode {
       {all.pending && !all.error && <Notice tone="busy">A backup is in progress.</Notice>}
       {all.backups.some((backup) => backup.state === "held") && (
         <Notice tone="warn">
-          The database does not know the held backups, as after the restore of an earlier one. They may have the only copy
-          of later keys and secrets, so they stay until you delete them.
+          The database does not know the held backups, as after the restore of an earlier one. They may have the only
+          copy of later keys and secrets, so they stay until you delete them.
         </Notice>
       )}
       {all.backups[0]?.master_key === "not_exported" && (
