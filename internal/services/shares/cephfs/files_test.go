@@ -23,7 +23,15 @@ func TestFilesAreCopiedOnCeph(t *testing.T) {
 	if owner, err := s.Owner(ctx, "one"); owner != "" || err != nil {
 		t.Errorf("a volume without an owner has %q: %v", owner, err)
 	}
+	broken := func(visit filestore.Visit) error { return errors.Join(tree(visit), io.ErrUnexpectedEOF) }
+	if err := s.WriteFiles(ctx, "one", broken); !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("a write whose source fails: %v", err)
+	}
+	// A restore begins each attempt in this way, and gives the volume its owner last.
+	must(t, s.Remove(ctx, "one"))
+	must(t, s.Create(ctx, "one", "", 1<<30))
 	must(t, s.WriteFiles(ctx, "one", tree))
+	must(t, s.Create(ctx, "one", "prj_a", 1<<30))
 	dir, err := s.Snapshot(ctx, "one", "monday")
 	must(t, err)
 	files, err := filestore.Collect(func(visit filestore.Visit) error { return s.ReadFiles(ctx, "one", dir, visit) })
