@@ -76,9 +76,10 @@ def names_in(path: bytes) -> Iterator[bytes]:
     call("closedir", directory)
 
 
-def describe(path: bytes, st: Statx) -> Entry:
-    xattrs = [name for name in fetch("llistxattr", path).split(b"\0") if name]
+def describe(path: bytes, name: bytes, st: Statx) -> Entry:
+    xattrs = [key for key in fetch("llistxattr", path).split(b"\0") if key]
     return {
+        "path": encode(name),
         "type": TYPES[stat.S_IFMT(st.mode)],
         "link": encode(fetch("readlink", path) if stat.S_ISLNK(st.mode) else b""),
         "size": st.size if stat.S_ISREG(st.mode) else 0,
@@ -89,7 +90,7 @@ def describe(path: bytes, st: Statx) -> Entry:
         "minor": os.minor(st.rdev),
         "mtime": list(st.mtime),
         "atime": list(st.atime),
-        "xattrs": [[encode(name), encode(fetch("lgetxattr", path, name))] for name in xattrs],
+        "xattrs": [[encode(key), encode(fetch("lgetxattr", path, key))] for key in xattrs],
     }
 
 
@@ -113,7 +114,7 @@ def read_tree(root: bytes) -> None:
         call("statx", path, ctypes.byref(st), BASIC_STATS, NO_FOLLOW)
         if stat.S_ISSOCK(st.mode):
             continue
-        entry = describe(path, st) | {"path": encode(name)}
+        entry = describe(path, name, st)
         if stat.S_ISREG(st.mode) and st.nlink > 1 and first_names.setdefault(st.ino, name) != name:
             entry |= {"type": "hard_link", "link": encode(first_names[st.ino]), "size": 0, "xattrs": []}
         sys.stdout.buffer.write(json.dumps(entry).encode() + b"\n")
@@ -130,7 +131,7 @@ def without_holes(data: bytes) -> Iterator[tuple[int, bytes]]:
     """CephFS does not report holes, so every block of zeros becomes one."""
     start = 0
     for at in range(0, len(data), HOLE):
-        block = data[at : at + HOLE]
+        block = data[at:at + HOLE]
         if block == bytes(len(block)):
             if start < at:
                 yield start, data[start:at]
