@@ -1,5 +1,6 @@
-"""Copies a tree between CephFS and a pipe. The arguments are read or write, the file system, the root, the user and a directory.
+"""Copies a tree between CephFS and a pipe.
 
+The arguments are read or write, the file system, the root, the user and a directory.
 Each entry is a line of JSON, followed by the content of a file. The line null ends the tree.
 It calls libcephfs itself, because the Python bindings round times to seconds and need names in UTF-8.
 """
@@ -157,7 +158,8 @@ def receive_content(path: bytes, size: int) -> None:
 
 def set_attributes(path: bytes, entry: Entry) -> None:
     """The owner comes first, because its change clears the setuid bit and the capabilities."""
-    st = Statx(uid=entry["uid"], gid=entry["gid"], mode=entry["mode"], mtime=tuple(entry["mtime"]), atime=tuple(entry["atime"]))
+    st = Statx(uid=entry["uid"], gid=entry["gid"], mode=entry["mode"])
+    st.mtime, st.atime = tuple(entry["mtime"]), tuple(entry["atime"])
     call("setattrx", path, ctypes.byref(st), SET_OWNER, NO_FOLLOW)
     for pair in entry["xattrs"]:
         name, value = map(base64.b64decode, pair)
