@@ -53,7 +53,8 @@ func (p *plane) startRecoveryLog(ctx context.Context) (stop func()) {
 		return func() {}
 	}
 	const failure = "failed to write the recovery log"
-	stopWorker := worker.Worker{Step: p.recovery.Step, Failure: failure, Every: recovery.Every, Timeout: 10 * time.Minute}.Start(p.clock, p.log)
+	writer := worker.Worker{Step: p.recovery.Step, Failure: failure, Every: recovery.Every, Timeout: 10 * time.Minute}
+	stopWorker := writer.Start(p.clock, p.log)
 	return func() {
 		stopWorker()
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushWithin)

@@ -38,11 +38,10 @@ func (n *restorable) addressesOf(onSubnet, onNetwork, floating string) []string 
 	all := []string{
 		n.value("vm get " + onSubnet + firstAddress),
 		n.value("vm get " + onNetwork + firstAddress),
-		n.value("floating-ip get " + floating + " --jq .address"),
+		n.value("floating-ip get " + floating + " --jq .ip_address"),
 	}
-	for i := range all {
-		all[i], _, _ = strings.Cut(all[i], "/")
-		n.lab.require(strings.Count(all[i], ".") == 3, "%q is no IP address", all[i])
+	for _, ip := range all {
+		n.lab.require(strings.Count(ip, ".") == 3, "%q is no IP address", ip)
 	}
 	return all
 }

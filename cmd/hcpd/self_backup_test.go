@@ -136,7 +136,7 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 		l.awaitFiles(nas, fmt.Sprintf("control-plane-*/revocations/%s@%d", file.Name(), info.Size()))
 	}
 	l.awaitFiles(nas, "control-plane-*/revocations/current")
-	l.hcpctlOK(l.Project, "", "vm create late --image tiny --flavor tiny")
+	l.hcpctlOK("", "", "project create late --org dev")
 	l.awaitRecoveryLog(nas)
 
 	l.loseServer(key)
@@ -158,8 +158,8 @@ func TestTheTargetAndTheExportedKeyAreEnoughForANewServer(t *testing.T) {
 	if got := robot.exchange(); got.refusal != "bad_access_key" {
 		t.Errorf("the key that was revoked after the backup gives %s", got.text)
 	}
-	if lost := l.lostRecords(); lost["late"].VM == nil {
-		t.Errorf("the target's recovery log lacks the VM that is newer than the backup: %v", lost)
+	if lost := l.lostRecords(); lost["late"].Record == nil {
+		t.Errorf("the target's recovery log lacks the project that is newer than the backup: %v", lost)
 	}
 	l.expectOwnData(image, content)
 }

@@ -298,9 +298,10 @@ func TestAnAddressPassesFromARestoredRowToItsLostSuccessor(t *testing.T) {
 
 	w.save(successor) // as by hcpctl bucket adopt
 	w.expectLost()
-	w.must(w.Flush(t.Context()))
 	w.remove(successor)
 	w.expectLost()
+	w.must(w.Flush(t.Context()))
+	w.expectHolder("10.0.0.1", "")
 }
 
 func TestAVMComesBackWithItsUserData(t *testing.T) {

@@ -69,13 +69,18 @@ func List(ctx context.Context, store persistence.Store) (listed []Lost, _ error)
 	return listed, nil
 }
 
-// successor returns the ID of the row that has the record's ID or its provider ID, or an empty string.
+// successor returns the ID of the row that has or has had the record's ID, or has its provider ID, or an empty string.
 func (l Lost) successor(ctx context.Context, store persistence.Store) (id string, err error) {
 	switch id = l.ID; {
 	case l.Record != nil:
 		_, err = store.GetRecord(ctx, l.Record.Kind, l.ID)
 	case l.Resource != nil:
 		_, err = persistence.ResourcesOf(store).LoadResource(ctx, l.ID)
+		if hcp.IsCode(err, hcp.CodeNotFound) { // Its events outlive its row.
+			if events, err := store.VMHistory(ctx, hcp.VMID(l.ID), 0, 1); len(events) > 0 || err != nil {
+				return l.ID, err
+			}
+		}
 	default:
 		var known hcp.Known
 		known, err = store.GetVM(ctx, "", l.ID)

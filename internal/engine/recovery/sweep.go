@@ -193,14 +193,11 @@ func (l *Log) hasHad(ctx context.Context, lost Lost) (bool, error) {
 			return has, err
 		}
 	}
-	if r := lost.Resource; r != nil { // Its events outlive its row.
-		if events, err := l.Store.VMHistory(ctx, hcp.VMID(r.ID), 0, 1); len(events) > 0 || err != nil {
-			return true, err
-		}
+	successor, err := lost.successor(ctx, l.Store)
+	if r := lost.Resource; r != nil && successor == "" && err == nil {
 		deleted, err := kind.DeletedAs(ctx, l.Store, r.Project, r.Kind, r.ID)
 		return len(deleted) > 0, err
 	}
-	successor, err := lost.successor(ctx, l.Store)
 	return successor == lost.ID, err
 }
 
