@@ -132,7 +132,7 @@ func (l *Log) encode(ctx context.Context, r row) ([]byte, error) {
 		if plain, err := l.Sealer.Open(sealed, name); err == nil {
 			r.Secrets[name] = plain
 		} else {
-			l.Log.Warn("the recovery log lacks a secret that cannot be decrypted", "secret", name)
+			l.Log.Warn("the recovery log lacks a secret that cannot be decrypted", "name", name)
 		}
 	}
 	for _, name := range r.SecretNames {
