@@ -38,7 +38,8 @@ func (p *ControlPlane) Leaks() (leaks []string, err error) {
 		questions = append(questions, fmt.Sprintf(`select '%s has a row of VM ' || t.vm || ', which is ' || coalesce(v.state, 'not there')
 			from %s t left join vms v on v.id = t.vm where (v.id is null or v.gone = 1)
 			and t.vm not in (select id from resources union select id from records where kind in ('image', 'lost_record'))
-			and not exists (select 1 from records h where h.kind = 'address_hold' and substr(h.id, length(h.id) - length(t.vm) + 1) = t.vm)`, table, table))
+			and not exists (select 1 from records h where h.kind = 'address_hold'
+				and substr(h.id, length(h.id) - length(t.vm) + 1) = t.vm)`, table, table))
 	}
 	for _, question := range questions {
 		rows, err := p.rows(question)
