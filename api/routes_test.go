@@ -25,7 +25,7 @@ import (
 func (w *world) concrete(r api.Route, project, vm, job string) string {
 	values := map[string]string{"project": project, "vm": vm, "job": job, "image": "debian", "flavor": "small", "zone": "local", "cluster": string(w.cluster.ID),
 		"org": "acme", "scope": "project", "id": "demo", "binding": "none", "freeze": "frz_none"}
-	values["console"], values["region"], values["system_backup"] = "con_none", "us", "hcp-20261217T020000Z"
+	values["console"], values["region"], values["system_backup"] = "con_none", "us", heldSystemBackup
 	if id, made := w.prepared[r.ID]; made {
 		values["freeze"], values["image"], values["console"], values["binding"], values["job"] = id, id, id, id, id
 	}
@@ -269,6 +269,9 @@ func (w *world) prepare(r api.Route) {
 		return
 	case "ops.role_bindings.get":
 		w.prepared = map[string]string{r.ID: w.bind("shown", auth.ProjectViewer, "", w.project.ID).ID}
+		return
+	case "ops.system.delete_backup":
+		w.holdSystemBackup()
 		return
 	case "ops.system.node":
 		_, err := w.store.Join(w.t.Context(), persistence.Joining{Node: "n1"})
