@@ -41,7 +41,9 @@ func (l *lab) contents() contents {
 	}
 	disks, err := filepath.Glob(filepath.Join(l.data, "sim-backups", "*", "*", "*.qcow2"))
 	l.must(err)
-	for _, file := range disks {
+	archives, err := filepath.Glob(filepath.Join(l.data, "sim-backups", "*", "*", "*.tar"))
+	l.must(err)
+	for _, file := range append(disks, archives...) {
 		all["backup "+filepath.Base(filepath.Dir(file))] = filepath.Base(file)
 	}
 	for id, content := range l.web.objects.Range {

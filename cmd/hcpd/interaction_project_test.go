@@ -174,6 +174,11 @@ func (p *project) addCompanions(r *item) {
 
 // bodyOf returns the body of a variant. A reference that the example lacks may take the place of its optional fields.
 func (p *project) bodyOf(v variant) kind.Body {
+	if v.field.Edge == hcp.EdgeBacksUp { // It takes the place of the example's VM, whose address a share could get in a copy.
+		body := kind.Body{"name": p.unique(v.Kind, "subject")}
+		p.refer(body, v.field, "extra")
+		return body
+	}
 	body := p.example(v.Kind, p.unique(v.Kind, "subject"))
 	if v.field.Name == "" || body[v.field.Name] != nil && !v.field.IsAddress(body[v.field.Name]) {
 		return body
