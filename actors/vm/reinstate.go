@@ -44,20 +44,29 @@ func (t *turn) endLostJob() {
 		if vm.Ref == nil {
 			vm.Lifecycle = hcp.LifecycleError
 		}
+	case vm.Activity == hcp.JobRestoreInPlace:
+		vm.FromBackup = ""
+		t.doubtDisks("HCP's database was lost during a restore in place, so the VM's disks may be partly overwritten")
 	case vm.Lifecycle != hcp.LifecycleCreating:
 	case vm.Ref == nil || vm.CreateIntent:
 		vm.Lifecycle = hcp.LifecycleError
 		vm.SetCondition(hcp.Condition{Type: createFailed, Reason: hcp.ReasonDatabaseRestored, Message: message, Since: t.Now})
 	default:
-		vm.Lifecycle, vm.Cloning, vm.FromBackup = hcp.LifecycleActive, false, ""
+		vm.Lifecycle, vm.Cloning, vm.FromBackup, vm.Desired.Power = hcp.LifecycleActive, false, "", vm.Power
 		t.isMade()
-		if vm.Desired.Power = vm.Power; vm.Power == hcp.PowerRunning {
-			return
-		}
-		disks := []hcp.VolumeID{drivers.BootDisk}
-		for _, v := range vm.Volumes {
-			disks = append(disks, v.ID)
-		}
-		markPartlyRestored(vm, disks, hcp.Condition{Reason: hcp.ReasonDatabaseRestored, Message: message, Since: t.Now})
+		t.doubtDisks(message)
 	}
+}
+
+// doubtDisks keeps a VM off until its owner accepts its data. One that runs has got past the step that writes its disks.
+func (t *turn) doubtDisks(message string) {
+	vm := &t.vm
+	if vm.Power == hcp.PowerRunning {
+		return
+	}
+	disks := []hcp.VolumeID{drivers.BootDisk}
+	for _, v := range vm.Volumes {
+		disks = append(disks, v.ID)
+	}
+	markPartlyRestored(vm, disks, hcp.Condition{Reason: hcp.ReasonDatabaseRestored, Message: message, Since: t.Now})
 }

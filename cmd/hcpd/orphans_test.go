@@ -31,13 +31,19 @@ func (l *lab) orphan(id string) v1.ProviderOrphan {
 
 // awaitStep waits until the status names that step of the runbook, or none if the reason is empty.
 func (l *lab) awaitStep(reason string) {
+	var last string
 	l.await(fmt.Sprintf("the next step is %q", reason), func() bool {
 		var status v1.SystemStatus
 		l.must(json.Unmarshal([]byte(l.ok("GET", "/v1/ops/system", nil).text), &status))
-		if status.NextStep == nil {
-			return reason == ""
+		var next v1.RestoreStep
+		if status.NextStep != nil {
+			next = *status.NextStep
 		}
-		return status.NextStep.Reason == reason
+		if next.Reason != last {
+			last = next.Reason
+			l.t.Logf("the next step is %+v", next)
+		}
+		return next.Reason == reason
 	})
 }
 

@@ -32,6 +32,7 @@ func (p *plane) importRecoveryLog(ctx context.Context) error {
 		Store:       p.store,
 		Sealer:      p.sealer,
 		Attachments: attachments(),
+		Revocations: p.revocationSources(),
 		Dir:         p.recoveryDir(),
 		Key:         key,
 		Node:        p.cfg.Node,

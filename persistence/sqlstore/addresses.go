@@ -54,13 +54,22 @@ func (r Reads) AddressesOf(ctx context.Context, network hcp.NetworkID, ip string
 	})
 }
 
-func (g *Group) writeAddresses(ctx context.Context, p *Prepared, _ *plan) error {
+const (
+	takeAddress    = `insert into network_addresses (network, address, vm) values ($1, $2, $3) on conflict (network, address) do nothing`
+	releaseAddress = `delete from network_addresses where network in ($1, $2) and address = $3 and vm = $4`
+	passOnAddress  = `update network_addresses set network = $1 where network = $2 and address = $3
+		and not exists (select 1 from network_addresses held where held.network = $1 and held.address = $3)`
+)
+
+func (g *Group) writeAddresses(ctx context.Context, p *Prepared, _ *plan) (err error) {
 	for _, a := range p.Addresses {
-		query := `insert into network_addresses (network, address, vm) values ($1, $2, $3) on conflict (network, address) do nothing`
-		if a.Release {
-			query = `delete from network_addresses where network = $1 and address = $2 and vm = $3`
+		queue := persistence.QueueOf(a.Network)
+		if !a.Release {
+			err = g.put(ctx, nil, takeAddress, a.Network, a.IP, a.VM)
+		} else if err = g.put(ctx, nil, releaseAddress, a.Network, queue, a.IP, a.VM); err == nil {
+			err = g.put(ctx, nil, passOnAddress, a.Network, queue, a.IP)
 		}
-		if err := g.put(ctx, nil, query, a.Network, a.IP, a.VM); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lotuscloud/hcp/api/auth"
 	v1 "github.com/lotuscloud/hcp/api/v1"
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
-	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/internal/rest"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -31,10 +31,9 @@ type adoption struct {
 	c  *rest.Call
 	in v1.AdoptOrphans
 
-	project   hcp.ProjectID // that in.Project names
-	revokedAt map[string]time.Time
-	isComing  map[string]bool // The unit at hand, and in a dry run also the earlier ones.
-	out       v1.AdoptedOrphans
+	project  hcp.ProjectID   // that in.Project names
+	isComing map[string]bool // The unit at hand, and in a dry run also the earlier ones.
+	out      v1.AdoptedOrphans
 }
 
 func adoptOrphans(s *rest.Server, c *rest.Call) (_ rest.Answer, err error) {
@@ -51,6 +50,9 @@ func adoptOrphans(s *rest.Server, c *rest.Call) (_ rest.Answer, err error) {
 			break
 		}
 		a.adoptUnit(unit)
+	}
+	if len(a.out.Adopted) > 0 && !a.out.HasMore && !c.IsDryRun {
+		_, _ = takeSurvey(s, c) // This updates the status. If it fails, the next regular scans do.
 	}
 	refused, err := a.refused.change()
 	if err != nil {
@@ -73,9 +75,6 @@ func (a *adoption) prepare() (err error) {
 		}
 	}
 	if a.survey, err = takeSurvey(a.s, a.c); err != nil {
-		return err
-	}
-	if a.revokedAt, err = revocation.LastRevoked(a.c.Ctx, a.s.Store); err != nil {
 		return err
 	}
 	if err := a.checkNamed(a.in.IDs); err != nil || a.in.Project == "" {
@@ -165,7 +164,7 @@ func hintFor(e *hcp.Error) string {
 	switch e.Reason {
 	case "name_taken":
 		return stale + "; otherwise adopt this orphan with --name"
-	case hcp.AddressTaken().Reason, resource.ReasonClaimTaken:
+	case hcp.AddressTaken().Reason, resource.ReasonClaimTaken, hcp.ReasonGPUTaken, "ref_taken":
 		return stale
 	case "observe_mode":
 		return "HCP lacks its record, so adopt it after you have resumed"
@@ -182,9 +181,6 @@ func (a *adoption) adopt(o orphan.Orphan, isDryRun bool) (hcp.JobID, error) {
 		return a.adoptObject(o)
 	case isNamed && a.project != "" && a.project != o.Project.Tenant():
 		return "", hcp.Errorf(hcp.CodeConflict, "other_project", "it can return only to its former project").WithHint("omit the project")
-	case a.revokedAt[o.ID].After(o.Lost.At):
-		return "", hcp.Errorf(hcp.CodeConflict, "revoked", "it was deleted or lost access after its record was saved").
-			WithHint("have its owner create it again, and run hcpctl system forget")
 	case o.Lost.Record != nil:
 		return "", a.adoptRecord(c, o)
 	}
@@ -193,6 +189,9 @@ func (a *adoption) adopt(o orphan.Orphan, isDryRun bool) (hcp.JobID, error) {
 
 // adoptRecord stores an organization or a project again.
 func (a *adoption) adoptRecord(c *rest.Call, o orphan.Orphan) error {
+	if err := c.AlsoNeeds("this orphan", auth.OrgWrite, auth.ProjectWrite); err != nil {
+		return err
+	}
 	record := *o.Lost.Record
 	record.Version = 0
 	if o.Name != record.Name {

@@ -13,6 +13,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
+	"github.com/lotuscloud/hcp/internal/engine/selfservice"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
@@ -39,7 +40,7 @@ func (s *Service) Reinstate(ctx context.Context, a *Attempt, o orphan.Orphan, is
 		}
 	}
 	if o.Lost.VM != nil {
-		return s.reinstateVM(ctx, a, o)
+		return s.reinstateVM(ctx, a, o, isComing)
 	}
 	return s.reinstateResource(ctx, a, o, needs)
 }
@@ -54,10 +55,14 @@ func (s *Service) checkStored(ctx context.Context, r persistence.Reference) (err
 		_, err = s.Store.GetRecord(ctx, r.Kind, r.ID)
 	}
 	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return hcp.Errorf(hcp.CodeConflict, "reference_missing", "it needs the %s %s, which the database lacks", r.Kind, r.ID).
-			WithHint("if that is an orphan, remove what keeps it from being adopted")
+		return missing(r)
 	}
 	return err
+}
+
+func missing(r persistence.Reference) error {
+	return hcp.Errorf(hcp.CodeConflict, "reference_missing", "it needs the %s %s, which the database lacks", r.Kind, r.ID).
+		WithHint("if that is an orphan, remove what keeps it from being adopted")
 }
 
 // checkOwnerHas refuses a part that is newer than the record of its owner, which would neither manage nor delete it.
@@ -88,6 +93,11 @@ func (s *Service) reinstateResource(ctx context.Context, a *Attempt, o orphan.Or
 	w := journal.Writer{Call: a.Call, Now: s.Clock.Now(), NewID: s.IDs.New, KeyTTL: s.KeyTTL}
 	r := withoutJob(k, *o.Lost.Resource, hcp.JobID(s.IDs.New(hcp.KindJob)))
 	r.Name = o.Name
+	lost, err := takeLocation(&r, *o.Lost)
+	if err != nil {
+		return err
+	}
+	o.Lost = &lost
 	kind.Record(&w, resource.Resource{}, &r)
 	answer := w.Respond(kind.SubjectOf(r), nil, "", http.StatusCreated, nil)
 	c := w.Commit
@@ -96,11 +106,28 @@ func (s *Service) reinstateResource(ctx context.Context, a *Attempt, o orphan.Or
 	if err := s.settleLost(ctx, o, &c); err != nil {
 		return err
 	}
-	_, err := s.finish(ctx, a, c, answer)
+	if k.Grants != "" {
+		withheld, err := selfservice.WithholdAdopted(ctx, s.Store, r.ID, lost.At)
+		if err != nil {
+			return err
+		}
+		c.Records = append(c.Records, withheld...)
+	}
+	_, err = s.finish(ctx, a, c, answer)
 	if errors.Is(err, kind.ErrRace) {
 		return hcp.Errorf(hcp.CodeConflict, "already_managed", "the database has just got a record with its ID")
 	}
 	return err
+}
+
+// takeLocation moves the location of a volume from the attached records into its row.
+func takeLocation(r *resource.Resource, lost recovery.Lost) (_ recovery.Lost, err error) {
+	i := slices.IndexFunc(lost.Attached, func(a persistence.Record) bool { return a.Kind == persistence.RecordVolumeLocation })
+	if i >= 0 {
+		*r, err = volumes.WithLocation(*r, lost.Attached[i])
+		lost.Attached = slices.Delete(slices.Clone(lost.Attached), i, i+1)
+	}
+	return lost, err
 }
 
 // withoutJob returns a resource whose unfinished job was lost as if that had been stopped by the restore. Its create may
@@ -132,7 +159,7 @@ func (s *Service) settleLost(ctx context.Context, o orphan.Orphan, c *persistenc
 	return recovery.Settle(ctx, s.Store, *o.Lost, c)
 }
 
-func (s *Service) reinstateVM(ctx context.Context, a *Attempt, o orphan.Orphan) error {
+func (s *Service) reinstateVM(ctx context.Context, a *Attempt, o orphan.Orphan, isComing func(string) bool) error {
 	vm := o.Lost.VM.Clone()
 	vm.Name = o.Name
 	if found := o.Found; found != nil && found.Cluster == vm.Cluster {
@@ -146,6 +173,9 @@ func (s *Service) reinstateVM(ctx context.Context, a *Attempt, o orphan.Orphan) 
 		if !v.IsBorrowed() {
 			continue
 		}
+		if _, err := s.Store.GetRecord(ctx, recovery.RecordLost, string(v.ID)); err == nil && !isComing(string(v.ID)) {
+			return missing(persistence.Reference{Kind: volumes.KindVolume, ID: string(v.ID)})
+		}
 		isFree, err := s.isVolumeFree(ctx, vm.Project, v.ID)
 		if err != nil {
 			return err
@@ -154,12 +184,33 @@ func (s *Service) reinstateVM(ctx context.Context, a *Attempt, o orphan.Orphan) 
 		}
 	}
 	cmd := hcp.Command{Verb: hcp.VerbReinstate, Cluster: vm.Cluster, VM: vm.ID, Create: &hcp.CreateVM{VM: vm}}
-	if _, err := s.deliver(ctx, a, cmd); err != nil || a.DryRun {
+	if a.DryRun {
+		_, err := s.deliver(ctx, a, cmd)
 		return err
 	}
+	// The VM's actor cannot commit these records. The first review covers a crash, and the second one that was faster.
+	err := s.commitRecords(ctx, func(c *persistence.Commit) (err error) {
+		c.Records, err = netsync.ReviewAgain(ctx, s.Store, o.Project)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := s.deliver(ctx, a, cmd); err != nil {
+		return err
+	}
+	err = s.commitRecords(ctx, func(c *persistence.Commit) error { return s.settleLost(ctx, o, c) })
+	if hcp.IsCode(err, hcp.CodeNotFound) { // The recovery log has noticed the row first.
+		return nil
+	}
+	return err
+}
+
+// commitRecords starts over if a record has changed since fill read it.
+func (s *Service) commitRecords(ctx context.Context, fill func(*persistence.Commit) error) error {
 	for {
 		var c persistence.Commit
-		if err := s.settleLost(ctx, o, &c); err != nil {
+		if err := fill(&c); err != nil || len(c.Records) == 0 {
 			return err
 		}
 		err := s.Store.Commit(ctx, c)

@@ -121,6 +121,9 @@ func (o Orphan) Needs() (needs []persistence.Reference) {
 			return slices.Contains([]persistence.RecordKind{persistence.RecordProject, persistence.RecordImage, persistence.RecordPlacementGroup},
 				r.Kind) || r.ID == l.VM.FromBackup
 		})
+		for _, key := range l.VM.Keys() {
+			needs = append(needs, persistence.Reference{Kind: persistence.RecordResource, ID: key})
+		}
 	default:
 		for _, e := range l.Resource.Edges {
 			if e.Type != hcp.EdgeBacksUp && !e.Temporary {

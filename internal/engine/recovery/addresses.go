@@ -16,7 +16,7 @@ func changesOf(holder string, addresses []resource.Address, release bool) (chang
 	return changes
 }
 
-// reserve takes the addresses, except for those that another holder has or that are outside their pool.
+// reserve takes the addresses, or waits for those that another holder has.
 func reserve(ctx context.Context, store persistence.Store, addresses []persistence.AddressChange) error {
 	if len(addresses) == 0 {
 		return nil
@@ -26,7 +26,7 @@ func reserve(ctx context.Context, store persistence.Store, addresses []persisten
 		if !isRefused(err, persistence.RefusedAddress) {
 			return err
 		} else if len(addresses) == 1 {
-			return nil
+			return awaitAddress(ctx, store, addresses[0])
 		}
 	}
 	if err := reserve(ctx, store, addresses[:len(addresses)/2]); err != nil {
@@ -35,36 +35,17 @@ func reserve(ctx context.Context, store persistence.Store, addresses []persisten
 	return reserve(ctx, store, addresses[len(addresses)/2:])
 }
 
-func (l *Log) noteContested(ctx context.Context, lost Lost) error {
-	for _, a := range changesOf(lost.ID, lost.addresses(), false) {
-		uses, err := l.Store.AddressesOf(ctx, a.Network, a.IP)
-		if err != nil {
-			return err
-		}
-		if len(uses) == 0 || uses[0].VM != a.VM {
-			l.contested = append(l.contested, a)
-		}
-	}
-	return nil
-}
-
-// reserveContested takes the addresses that have become free. A restored row that was deleted after the backup has them
-// until it is deleted again.
-func (l *Log) reserveContested(ctx context.Context) error {
-	var left []persistence.AddressChange
-	for _, a := range l.contested {
-		uses, err := l.Store.AddressesOf(ctx, a.Network, a.IP)
-		if err == nil && len(uses) == 0 {
-			stillLost := persistence.Reference{Kind: RecordLost, ID: string(a.VM)}
-			err = l.Store.Commit(ctx, persistence.Commit{Addresses: []persistence.AddressChange{a}, Needs: []persistence.Reference{stillLost}})
-		}
-		if len(uses) > 0 || isRefused(err, persistence.RefusedAddress) {
-			left = append(left, a)
-		} else if err != nil && !isRefused(err, persistence.RefusedReference) {
+// awaitAddress has a holder wait for an address. A restored row that was deleted after the backup has it until it is
+// deleted again.
+func awaitAddress(ctx context.Context, store persistence.Store, wanted persistence.AddressChange) error {
+	queued := wanted
+	queued.Network = persistence.QueueOf(wanted.Network)
+	for _, a := range []persistence.AddressChange{queued, wanted} { // It may have become free meanwhile.
+		err := store.Commit(ctx, persistence.Commit{Addresses: []persistence.AddressChange{a}})
+		if err != nil && !isRefused(err, persistence.RefusedAddress) {
 			return err
 		}
 	}
-	l.contested = left
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/clock"
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -20,6 +21,8 @@ type Config struct {
 	Store       persistence.Store
 	Sealer      persistence.Sealer
 	Attachments []Attachment
+	// Revocations are the sources of the revocation journal, which may be ahead of the log.
+	Revocations []revocation.Source
 	Dir         string
 	// Key is a secret of the installation that every backup has.
 	Key   []byte
@@ -50,8 +53,6 @@ type Log struct {
 	untilSweep                    int
 	// importedIn is the epoch in which this process has last compared the addresses of the store's rows with the log.
 	importedIn string
-	// contested are the addresses of lost records that a row of the store still has.
-	contested []persistence.AddressChange
 
 	failure atomic.Pointer[error]
 	damaged atomic.Pointer[[]string]
@@ -224,7 +225,7 @@ func (l *Log) writeBatch(ctx context.Context) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	entries, hasTombstone, err := l.readEntries(ctx, ids)
+	entries, err := l.readEntries(ctx, ids)
 	if err != nil {
 		return err
 	}
@@ -242,16 +243,13 @@ func (l *Log) writeBatch(ctx context.Context) error {
 		delete(l.dirty, id)
 	}
 	l.untilSweep -= len(entries)
-	if hasTombstone {
-		return l.reserveContested(ctx)
-	}
 	return nil
 }
 
-func (l *Log) readEntries(ctx context.Context, ids []string) (entries []entry, hasTombstone bool, _ error) {
+func (l *Log) readEntries(ctx context.Context, ids []string) (entries []entry, _ error) {
 	rows, err := l.readRows(ctx, ids)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	for _, id := range ids {
 		r, exists := rows[id]
@@ -273,13 +271,13 @@ func (l *Log) readEntries(ctx context.Context, ids []string) (entries []entry, h
 		}
 		if err != nil {
 			clear(l.busy) // Its versions have not been logged.
-			return nil, false, err
+			return nil, err
 		}
 		if !isLost {
-			entries, hasTombstone = append(entries, e), hasTombstone || e.IsGone
+			entries = append(entries, e)
 		}
 	}
-	return entries, hasTombstone, nil
+	return entries, nil
 }
 
 // noteProject marks a project that is new, because the system project of a tenant is created without an event.

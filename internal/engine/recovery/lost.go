@@ -86,6 +86,10 @@ func (l Lost) successor(ctx context.Context, store persistence.Store) (id string
 		known, err = store.GetVM(ctx, "", l.ID)
 		if hcp.IsCode(err, hcp.CodeNotFound) && l.VM.Ref != nil {
 			known, err = store.VMByRef(ctx, l.VM.Cluster, l.VM.Ref.ID)
+			// Hypervisors use their IDs again, so a restored VM that was deleted later may have this one.
+			if err == nil && (known.VM.Adoption == nil || known.VM.CreatedAt.Before(l.At)) {
+				return "", nil
+			}
 		}
 		id = string(known.VM.ID)
 	}
@@ -100,13 +104,11 @@ func (l Lost) successor(ctx context.Context, store persistence.Store) (id string
 func Settle(ctx context.Context, store persistence.Store, l Lost, c *persistence.Commit) error {
 	for _, r := range l.Attached {
 		isTaken, err := hasRecord(ctx, store, r.Kind, r.ID)
-		if err == nil && !isTaken && r.Name != "" {
-			isTaken, err = hasRecord(ctx, store, r.Kind, r.Name)
-		}
 		if err != nil {
 			return err
 		}
 		if !isTaken {
+			r.Version = 0
 			c.Records = append(c.Records, persistence.RecordChange{Record: r})
 		}
 	}
@@ -118,12 +120,16 @@ func Settle(ctx context.Context, store persistence.Store, l Lost, c *persistence
 
 // Discard adds to a commit that the record is no longer lost, and frees what was reserved for it.
 func Discard(ctx context.Context, store persistence.Store, l Lost, c *persistence.Commit) error {
+	l.free(c)
+	return forget(ctx, store, l.ID, c)
+}
+
+func (l Lost) free(c *persistence.Commit) {
 	c.Addresses = append(c.Addresses, changesOf(l.ID, l.addresses(), true)...)
 	if l.Resource != nil {
 		c.HeldClaims = append(c.HeldClaims, persistence.HeldClaims{Holder: l.ID})
 	}
 	l.dropSecrets(c)
-	return forget(ctx, store, l.ID, c)
 }
 
 func (l Lost) dropSecrets(c *persistence.Commit) {

@@ -115,7 +115,6 @@ func (l *Log) attach(ctx context.Context, r *row, a Attachment) error {
 	}
 	r.version += record.Version
 	for _, one := range append(children, record) {
-		one.Version = 0
 		r.Attached = append(r.Attached, one)
 		if a.SecretName != nil {
 			r.SecretNames = append(r.SecretNames, a.SecretName(one.Kind, one.ID))

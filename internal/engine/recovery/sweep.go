@@ -9,6 +9,7 @@ import (
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -34,6 +35,9 @@ func (l *Log) sweep(ctx context.Context) (index, error) {
 		l.Log.Warn("the recovery log has damaged or incomplete entries, which are skipped", "dir", l.Dir, "files", x.damaged)
 	}
 	if err := l.locate(ctx, x); err != nil {
+		return x, err
+	}
+	if err := l.dropOutdated(ctx, x); err != nil {
 		return x, err
 	}
 	versions, err := l.readVersions(ctx)
@@ -124,12 +128,19 @@ func (l *Log) compactIfDue(ctx context.Context, x index) error {
 
 // importAll stores the entries that the store has never had, and reserves the addresses that its rows have gained.
 func (l *Log) importAll(ctx context.Context, x index, ahead map[string]head, dirty map[string]bool) error {
+	if len(ahead) == 0 {
+		return nil
+	}
+	journal, err := revocation.NewNarrower(ctx, l.Store, l.Revocations)
+	if err != nil {
+		return err
+	}
 	imported := 0
-	err := l.files.visit(ctx, x, ahead, func(entries []entry) error {
+	err = l.files.visit(ctx, x, ahead, func(entries []entry) error {
 		for batch := range slices.Chunk(entries, commitSize) {
-			n, err := l.importBatch(ctx, batch, dirty)
+			n, err := l.importBatch(ctx, batch, journal, dirty)
 			for isRefused(err, persistence.RefusedVersion) { // Another node imports the same.
-				n, err = l.importBatch(ctx, batch, dirty)
+				n, err = l.importBatch(ctx, batch, journal, dirty)
 			}
 			if err != nil {
 				return err
@@ -144,7 +155,7 @@ func (l *Log) importAll(ctx context.Context, x index, ahead map[string]head, dir
 	return err
 }
 
-func (l *Log) importBatch(ctx context.Context, entries []entry, dirty map[string]bool) (imported int, _ error) {
+func (l *Log) importBatch(ctx context.Context, entries []entry, journal revocation.Narrower, dirty map[string]bool) (imported int, _ error) {
 	ids := make([]string, len(entries))
 	for i, e := range entries {
 		ids[i] = e.ID
@@ -168,9 +179,13 @@ func (l *Log) importBatch(ctx context.Context, entries []entry, dirty map[string
 			dirty[e.ID] = true
 			continue
 		}
+		isDeleted, err := p.narrow(journal)
+		if err != nil {
+			return 0, err
+		}
 		if hasHad, err := l.hasHad(ctx, p.Lost); err != nil {
 			return 0, err
-		} else if hasHad {
+		} else if hasHad || isDeleted {
 			dirty[e.ID] = true
 			continue
 		}
@@ -184,6 +199,21 @@ func (l *Log) importBatch(ctx context.Context, entries []entry, dirty map[string
 		return 0, err
 	}
 	return len(c.Records), l.Store.Commit(ctx, c)
+}
+
+// narrow repeats the revocations that the entry has missed.
+func (p *payload) narrow(journal revocation.Narrower) (isDeleted bool, err error) {
+	r := p.Resource
+	if r == nil {
+		return false, nil
+	}
+	isDeleted, err = journal.Narrow(r, p.At)
+	for name := range r.NewSecrets {
+		delete(p.Secrets, r.SecretName(name))
+		r.Secrets = slices.DeleteFunc(r.Secrets, func(other string) bool { return other == name })
+	}
+	r.NewSecrets = nil
+	return isDeleted, err
 }
 
 // hasHad reports whether the store knows of an ID for which it has no row, or only that of a deleted VM.
@@ -223,45 +253,56 @@ func (l *Log) tend(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.contested = nil
 	for _, lost := range all {
-		isSettled, err := l.settleIfBack(ctx, lost)
-		if err == nil && !isSettled {
-			err = l.noteContested(ctx, lost)
-		}
-		if err != nil {
+		if err := l.settleIfBack(ctx, lost); err != nil {
 			return err
 		}
-	}
-	if err := l.reserveContested(ctx); err != nil {
-		return err
 	}
 	return releaseEnded(ctx, l.Store)
 }
 
 // settleIfBack keeps the addresses for as long as the row that has taken the record's place.
-func (l *Log) settleIfBack(ctx context.Context, lost Lost) (isSettled bool, _ error) {
+func (l *Log) settleIfBack(ctx context.Context, lost Lost) error {
 	successor, err := lost.successor(ctx, l.Store)
 	if successor == "" || err != nil {
-		return false, err
+		return err
 	}
 	var c persistence.Commit
 	if successor != lost.ID {
-		// Hypervisors use their IDs again, so a restored VM that was deleted later may have this one.
-		known, err := l.Store.GetVM(ctx, "", successor)
-		if err != nil || known.VM.Adoption == nil || known.VM.CreatedAt.Before(lost.At) {
-			return false, err
-		}
 		lost.dropSecrets(&c)
 	}
 	if err := extendHold(ctx, l.Store, hold{Holder: lost.ID, Row: successor, Addresses: lost.addresses()}); err != nil {
-		return false, err
+		return err
 	}
 	if err = forget(ctx, l.Store, lost.ID, &c); err == nil {
 		err = l.Store.Commit(ctx, c)
 	}
 	if isRefused(err, persistence.RefusedVersion) || hcp.IsCode(err, hcp.CodeNotFound) { // Somebody else was faster.
-		err = nil
+		return nil
 	}
-	return true, err
+	return err
+}
+
+// dropOutdated removes the lost records of which the files have a later entry, so that it is imported instead. The backup
+// may be from a time when they had not been adopted yet.
+func (l *Log) dropOutdated(ctx context.Context, x index) error {
+	records, err := l.Store.ListRecords(ctx, RecordLost, "")
+	if err != nil {
+		return err
+	}
+	for _, record := range records {
+		var lost Lost
+		if err := json.Unmarshal(record.Body, &lost); err != nil {
+			return err
+		}
+		if h, has := x.latest[lost.ID]; !has || l.lineage.includes(h) || !h.time().After(lost.At) {
+			continue
+		}
+		c := persistence.Commit{Records: []persistence.RecordChange{{Record: record, Delete: true}}}
+		lost.free(&c)
+		if err := l.Store.Commit(ctx, c); err != nil && !isRefused(err, persistence.RefusedVersion) {
+			return err
+		}
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package selfservice
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
@@ -59,4 +60,17 @@ func (w Withheld) KeepAll(grants []Grant) persistence.RecordChange {
 		}
 	}
 	return w.Keep(others)
+}
+
+// WithholdAdopted returns the change that withholds a resource whose record was saved before a restore that the journal
+// did not cover. In observe mode, the resume does that.
+func WithholdAdopted(ctx context.Context, store persistence.Catalogue, id string, savedAt time.Time) ([]persistence.RecordChange, error) {
+	w, err := ReadWithheld(ctx, store)
+	if err != nil || w.IsUncovered() || w.Uncovered == 0 || w.Since.Before(savedAt) {
+		return nil, err
+	}
+	resources := map[string]bool{id: true}
+	maps.Copy(resources, w.Resources)
+	w.Resources = resources
+	return []persistence.RecordChange{w.change()}, nil
 }

@@ -98,6 +98,10 @@ func (w Withheld) Keep(grants []Grant) persistence.RecordChange {
 	for _, g := range grants {
 		w.IDs[g.ID] = true
 	}
+	return w.change()
+}
+
+func (w Withheld) change() persistence.RecordChange {
 	body, _ := json.Marshal(w) // Strings and times always encode.
 	return persistence.RecordChange{Record: persistence.Record{Kind: recordWithheld, ID: withheldID, Version: w.version, Body: body}}
 }

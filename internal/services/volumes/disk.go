@@ -54,11 +54,17 @@ func storedAs(id string) hcp.StoredVolume {
 // readLocation learns where the last VM that had the volume has left it, because a volume migrates with its VM.
 func (d *Disk) readLocation(ctx context.Context, store persistence.Catalogue, id string) error {
 	r, err := store.GetRecord(ctx, persistence.RecordVolumeLocation, id)
-	switch {
-	case hcp.IsCode(err, hcp.CodeNotFound):
+	if hcp.IsCode(err, hcp.CodeNotFound) {
 		return nil
-	case err != nil || r.Version == d.LocationVersion:
+	} else if err != nil {
 		return err
+	}
+	return d.learnLocation(r)
+}
+
+func (d *Disk) learnLocation(r persistence.Record) error {
+	if r.Version == d.LocationVersion {
+		return nil
 	}
 	var left hcp.StoredVolume
 	if err := json.Unmarshal(r.Body, &left); err != nil {
