@@ -543,6 +543,7 @@ const (
 	FormatScopedKeys            = hcp.FormatScopedKeys
 	FormatScopedNames           = hcp.FormatScopedNames
 	FormatServiceNetworks       = hcp.FormatServiceNetworks
+	FormatShareBackups          = hcp.FormatShareBackups
 	FormatShortVolumeNames      = hcp.FormatShortVolumeNames
 	FormatStorageMigration      = hcp.FormatStorageMigration
 	FormatStoredBytes           = hcp.FormatStoredBytes
@@ -721,6 +722,7 @@ const (
 	QuotaUser                   = hcp.QuotaUser
 	ReasonAddressesExhausted    = hcp.ReasonAddressesExhausted
 	ReasonCopyFailed            = hcp.ReasonCopyFailed
+	ReasonDatabaseRestored      = hcp.ReasonDatabaseRestored
 	ReasonFenced                = hcp.ReasonFenced
 	ReasonFirewallOff           = hcp.ReasonFirewallOff
 	ReasonGPUTaken              = hcp.ReasonGPUTaken
@@ -859,6 +861,7 @@ const (
 	VerbReconcileMove           = hcp.VerbReconcileMove
 	VerbRecover                 = hcp.VerbRecover
 	VerbRefresh                 = hcp.VerbRefresh
+	VerbReinstate               = hcp.VerbReinstate
 	VerbReleaseVolume           = hcp.VerbReleaseVolume
 	VerbRemoveNIC               = hcp.VerbRemoveNIC
 	VerbResize                  = hcp.VerbResize

@@ -147,16 +147,6 @@ func (p *Project) VolumeSnapshots() Resources[v1.VolumeSnapshot, v1.CreateVolume
 	return ResourcesOf[v1.VolumeSnapshot, v1.CreateVolumeSnapshot, v1.UpdateVolumeSnapshot](p, "volume-snapshots")
 }
 
-// Backups returns the client for the project's resources of the kind backup.
-func (p *Project) Backups() Resources[v1.Backup, v1.CreateBackup, v1.UpdateBackup] {
-	return ResourcesOf[v1.Backup, v1.CreateBackup, v1.UpdateBackup](p, "backups")
-}
-
-// BackupSchedules returns the client for the project's resources of the kind backup-schedule.
-func (p *Project) BackupSchedules() Resources[v1.BackupSchedule, v1.CreateBackupSchedule, v1.UpdateBackupSchedule] {
-	return ResourcesOf[v1.BackupSchedule, v1.CreateBackupSchedule, v1.UpdateBackupSchedule](p, "backup-schedules")
-}
-
 // ManagedServices returns the client for the resources of the kind managed-service.
 func (o *Ops) ManagedServices() Resources[v1.ManagedService, v1.CreateManagedService, v1.UpdateManagedService] {
 	return ResourcesOf[v1.ManagedService, v1.CreateManagedService, v1.UpdateManagedService](o.AsProject(), "managed-services")
@@ -385,6 +375,16 @@ func (p *Project) ShareUsage(ctx context.Context, ref string) (result v1.ShareUs
 // ShareSnapshots returns the client for the project's resources of the kind share-snapshot.
 func (p *Project) ShareSnapshots() Resources[v1.ShareSnapshot, v1.CreateShareSnapshot, v1.UpdateShareSnapshot] {
 	return ResourcesOf[v1.ShareSnapshot, v1.CreateShareSnapshot, v1.UpdateShareSnapshot](p, "share-snapshots")
+}
+
+// Backups returns the client for the project's resources of the kind backup.
+func (p *Project) Backups() Resources[v1.Backup, v1.CreateBackup, v1.UpdateBackup] {
+	return ResourcesOf[v1.Backup, v1.CreateBackup, v1.UpdateBackup](p, "backups")
+}
+
+// BackupSchedules returns the client for the project's resources of the kind backup-schedule.
+func (p *Project) BackupSchedules() Resources[v1.BackupSchedule, v1.CreateBackupSchedule, v1.UpdateBackupSchedule] {
+	return ResourcesOf[v1.BackupSchedule, v1.CreateBackupSchedule, v1.UpdateBackupSchedule](p, "backup-schedules")
 }
 
 // Queues returns the client for the project's resources of the kind queue.

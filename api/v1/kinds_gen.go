@@ -969,186 +969,6 @@ type UpdateVolumeSnapshot struct {
 	Labels      *map[string]string `json:"labels,omitempty"`
 }
 
-// Backup is a backup. A backup keeps the disks of a VM or a volume outside the hypervisor, incrementally and encrypted.
-type Backup struct {
-	hcp.ResourceView
-	// The VM to back up, with its attached volumes.
-	VM string `json:"vm,omitempty"`
-	// The name or ID of a volume to back up instead.
-	Volume string `json:"volume,omitempty"`
-	// The backup target. Defaults to the cloud's default target.
-	Target string `json:"target,omitempty"`
-	// Check the tracked changes against a full read, and read the backup back before it counts as usable.
-	Verify bool `json:"verify,omitempty"`
-	// Nobody can delete it before this date or time, or shorten the lock.
-	LockedUntil string `json:"locked_until,omitempty"`
-	// The name that the VM or the volume had.
-	Source string `json:"source,omitempty"`
-	// True once the backup is complete, unless it has been found damaged or none of its disks can be opened.
-	Usable bool `json:"usable,omitempty"`
-	// The encrypted disks that cannot be restored, because the project lacks their key or its version.
-	KeyMissing []string `json:"key_missing,omitempty"`
-	// The size of the disks, which counts toward the quota.
-	SizeGiB int64 `json:"size_gib,omitempty"`
-	// The names of the disks. That of a VM's boot disk is boot.
-	Disks []string `json:"disks,omitempty"`
-	// The backup target that has it.
-	StoredOn string `json:"stored_on,omitempty"`
-	// The time whose content it has.
-	TakenAt string `json:"taken_at,omitempty"`
-	// offline if no guest used the disks, quiesced if the guest agent froze its file systems, and otherwise crash.
-	Consistency string `json:"consistency,omitempty"`
-	// How much of its data the repository did not have yet, before compression.
-	AddedBytes int64 `json:"added_bytes,omitempty"`
-	// How much was read from the hypervisor. It is less than the disks' size if only the changes were read.
-	ReadBytes int64 `json:"read_bytes,omitempty"`
-	// The result of checking the tracked changes against a full read: matched, differed, skipped or doubted.
-	Comparison string `json:"comparison,omitempty"`
-	// When all its data was last read back without an error.
-	VerifiedAt string `json:"verified_at,omitempty"`
-	// The ID of the volume, if it is the backup of one.
-	VolumeID string `json:"volume_id,omitempty"`
-	// True if it was imported and no operator has adopted it.
-	ReadOnly bool `json:"read_only,omitempty"`
-}
-
-// CreateBackup is the request to create a backup.
-type CreateBackup struct {
-	Name        string            `json:"name"`
-	Description string            `json:"description,omitempty"`
-	Labels      map[string]string `json:"labels,omitempty"`
-	// The VM to back up, with its attached volumes.
-	VM string `json:"vm,omitempty"`
-	// The name or ID of a volume to back up instead.
-	Volume string `json:"volume,omitempty"`
-	// The backup target. Defaults to the cloud's default target.
-	Target string `json:"target,omitempty"`
-	// Check the tracked changes against a full read, and read the backup back before it counts as usable.
-	Verify bool `json:"verify,omitempty"`
-	// Nobody can delete it before this date or time, or shorten the lock.
-	LockedUntil string `json:"locked_until,omitempty"`
-}
-
-// UpdateBackup is the request to update a backup. Each field that is not nil replaces the stored one.
-type UpdateBackup struct {
-	Name        *string            `json:"name,omitempty"`
-	Description *string            `json:"description,omitempty"`
-	Labels      *map[string]string `json:"labels,omitempty"`
-	// Nobody can delete it before this date or time, or shorten the lock.
-	LockedUntil *string `json:"locked_until,omitempty"`
-}
-
-// BackupSchedule is a backup schedule. A backup schedule backs up VMs or a volume at fixed times, and deletes the backups that its retention does not keep.
-type BackupSchedule struct {
-	hcp.ResourceView
-	// The VM to back up, with its attached volumes.
-	VM string `json:"vm,omitempty"`
-	// The name or ID of a volume to back up instead.
-	Volume string `json:"volume,omitempty"`
-	// Back up every VM that has all these labels instead.
-	Selector map[string]string `json:"selector,omitempty"`
-	// The backup target. Defaults to the cloud's default target.
-	Target string `json:"target,omitempty"`
-	// Read each backup back before it counts as usable.
-	Verify bool `json:"verify,omitempty"`
-	// Verify the backups again after this many days.
-	VerifyDays int64 `json:"verify_days,omitempty"`
-	// Lock each new backup for this many days.
-	LockDays int64 `json:"lock_days,omitempty"`
-	// The minute, hour, day of the month, month and day of the week, at most hourly. Defaults to 02:00 every day.
-	Cron string `json:"cron,omitempty"`
-	// The IANA time zone of cron and of the retention's days. Defaults to UTC.
-	TimeZone string `json:"time_zone,omitempty"`
-	// How many of the newest backups to keep. Defaults to 7.
-	KeepLast int64 `json:"keep_last,omitempty"`
-	// For how many days with backups to also keep the last one.
-	KeepDaily int64 `json:"keep_daily,omitempty"`
-	// For how many weeks with backups to also keep the last one.
-	KeepWeekly int64 `json:"keep_weekly,omitempty"`
-	// For how many months with backups to also keep the last one.
-	KeepMonthly int64 `json:"keep_monthly,omitempty"`
-	// Neither create nor delete backups.
-	Paused bool `json:"paused,omitempty"`
-	// The ID of the volume that it backs up, which may have been renamed since.
-	VolumeID string `json:"volume_id,omitempty"`
-	// When the next backup is due.
-	NextRun string `json:"next_run,omitempty"`
-	// The ID of the newest backup that it created.
-	LastBackup string `json:"last_backup,omitempty"`
-	// What went wrong in the last run, or why the next cannot start.
-	LastError string `json:"last_error,omitempty"`
-}
-
-// CreateBackupSchedule is the request to create a backup schedule.
-type CreateBackupSchedule struct {
-	Name        string            `json:"name"`
-	Description string            `json:"description,omitempty"`
-	Labels      map[string]string `json:"labels,omitempty"`
-	// The VM to back up, with its attached volumes.
-	VM string `json:"vm,omitempty"`
-	// The name or ID of a volume to back up instead.
-	Volume string `json:"volume,omitempty"`
-	// Back up every VM that has all these labels instead.
-	Selector map[string]string `json:"selector,omitempty"`
-	// The backup target. Defaults to the cloud's default target.
-	Target string `json:"target,omitempty"`
-	// Read each backup back before it counts as usable.
-	Verify bool `json:"verify,omitempty"`
-	// Verify the backups again after this many days.
-	VerifyDays int64 `json:"verify_days,omitempty"`
-	// Lock each new backup for this many days.
-	LockDays int64 `json:"lock_days,omitempty"`
-	// The minute, hour, day of the month, month and day of the week, at most hourly. Defaults to 02:00 every day.
-	Cron string `json:"cron,omitempty"`
-	// The IANA time zone of cron and of the retention's days. Defaults to UTC.
-	TimeZone string `json:"time_zone,omitempty"`
-	// How many of the newest backups to keep. Defaults to 7.
-	KeepLast int64 `json:"keep_last,omitempty"`
-	// For how many days with backups to also keep the last one.
-	KeepDaily int64 `json:"keep_daily,omitempty"`
-	// For how many weeks with backups to also keep the last one.
-	KeepWeekly int64 `json:"keep_weekly,omitempty"`
-	// For how many months with backups to also keep the last one.
-	KeepMonthly int64 `json:"keep_monthly,omitempty"`
-	// Neither create nor delete backups.
-	Paused bool `json:"paused,omitempty"`
-}
-
-// UpdateBackupSchedule is the request to update a backup schedule. Each field that is not nil replaces the stored one.
-type UpdateBackupSchedule struct {
-	Name        *string            `json:"name,omitempty"`
-	Description *string            `json:"description,omitempty"`
-	Labels      *map[string]string `json:"labels,omitempty"`
-	// The VM to back up, with its attached volumes.
-	VM *string `json:"vm,omitempty"`
-	// The name or ID of a volume to back up instead.
-	Volume *string `json:"volume,omitempty"`
-	// Back up every VM that has all these labels instead.
-	Selector *map[string]string `json:"selector,omitempty"`
-	// The backup target. Defaults to the cloud's default target.
-	Target *string `json:"target,omitempty"`
-	// Read each backup back before it counts as usable.
-	Verify *bool `json:"verify,omitempty"`
-	// Verify the backups again after this many days.
-	VerifyDays *int64 `json:"verify_days,omitempty"`
-	// Lock each new backup for this many days.
-	LockDays *int64 `json:"lock_days,omitempty"`
-	// The minute, hour, day of the month, month and day of the week, at most hourly. Defaults to 02:00 every day.
-	Cron *string `json:"cron,omitempty"`
-	// The IANA time zone of cron and of the retention's days. Defaults to UTC.
-	TimeZone *string `json:"time_zone,omitempty"`
-	// How many of the newest backups to keep. Defaults to 7.
-	KeepLast *int64 `json:"keep_last,omitempty"`
-	// For how many days with backups to also keep the last one.
-	KeepDaily *int64 `json:"keep_daily,omitempty"`
-	// For how many weeks with backups to also keep the last one.
-	KeepWeekly *int64 `json:"keep_weekly,omitempty"`
-	// For how many months with backups to also keep the last one.
-	KeepMonthly *int64 `json:"keep_monthly,omitempty"`
-	// Neither create nor delete backups.
-	Paused *bool `json:"paused,omitempty"`
-}
-
 // ManagedService is a managed service. A managed service lets tenants create resources that run on service VMs, such as databases.
 type ManagedService struct {
 	hcp.ResourceView
@@ -2601,6 +2421,8 @@ type Share struct {
 	MaintenanceWindow string `json:"maintenance_window,omitempty"`
 	// Take over the files of the project's share with this ID, which HCP's database lacks after a restore. Only a create uses it.
 	Adopt string `json:"adopt,omitempty"`
+	// The name or ID of a share's backup to fill it with. Only a create uses it.
+	FromBackup string `json:"from_backup,omitempty"`
 	// While true, delete requests are rejected, also with force.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
 	// What NFS 4.1 clients mount, such as 10.0.1.5:/share.
@@ -2628,6 +2450,8 @@ type CreateShare struct {
 	MaintenanceWindow string `json:"maintenance_window,omitempty"`
 	// Take over the files of the project's share with this ID, which HCP's database lacks after a restore. Only a create uses it.
 	Adopt string `json:"adopt,omitempty"`
+	// The name or ID of a share's backup to fill it with. Only a create uses it.
+	FromBackup string `json:"from_backup,omitempty"`
 	// While true, delete requests are rejected, also with force.
 	DeletionProtection bool `json:"deletion_protection,omitempty"`
 }
@@ -2647,6 +2471,8 @@ type UpdateShare struct {
 	MaintenanceWindow *string `json:"maintenance_window,omitempty"`
 	// Take over the files of the project's share with this ID, which HCP's database lacks after a restore. Only a create uses it.
 	Adopt *string `json:"adopt,omitempty"`
+	// The name or ID of a share's backup to fill it with. Only a create uses it.
+	FromBackup *string `json:"from_backup,omitempty"`
 	// While true, delete requests are rejected, also with force.
 	DeletionProtection *bool `json:"deletion_protection,omitempty"`
 }
@@ -2720,6 +2546,204 @@ type UpdateShareSnapshot struct {
 	Labels      *map[string]string `json:"labels,omitempty"`
 	// Take over the share's snapshot with this ID, which HCP's database lacks after a restore. Only a create uses it.
 	Adopt *string `json:"adopt,omitempty"`
+}
+
+// Backup is a backup. A backup keeps the disks of a VM, a volume or the files of a share on a backup target, incrementally and encrypted.
+type Backup struct {
+	hcp.ResourceView
+	// The VM to back up, with its attached volumes.
+	VM string `json:"vm,omitempty"`
+	// The name or ID of a volume to back up instead.
+	Volume string `json:"volume,omitempty"`
+	// A share to back up instead.
+	Share string `json:"share,omitempty"`
+	// The backup target. Defaults to the cloud's default target.
+	Target string `json:"target,omitempty"`
+	// Check the tracked changes against a full read, and read the backup back before it counts as usable.
+	Verify bool `json:"verify,omitempty"`
+	// Nobody can delete it before this date or time, or shorten the lock.
+	LockedUntil string `json:"locked_until,omitempty"`
+	// The name that the VM, the volume or the share had.
+	Source string `json:"source,omitempty"`
+	// True once the backup is complete, unless it has been found damaged or none of its disks can be opened.
+	Usable bool `json:"usable,omitempty"`
+	// The encrypted disks that cannot be restored, because the project lacks their key or its version.
+	KeyMissing []string `json:"key_missing,omitempty"`
+	// The size of the disks or the share, which counts toward the quota.
+	SizeGiB int64 `json:"size_gib,omitempty"`
+	// The names of the disks. That of a VM's boot disk is boot, and a share has only files.
+	Disks []string `json:"disks,omitempty"`
+	// The backup target that has it.
+	StoredOn string `json:"stored_on,omitempty"`
+	// The time whose content it has.
+	TakenAt string `json:"taken_at,omitempty"`
+	// offline if no guest used the disks, quiesced if the guest agent froze its file systems, and otherwise crash.
+	Consistency string `json:"consistency,omitempty"`
+	// How much of its data the repository did not have yet, before compression.
+	AddedBytes int64 `json:"added_bytes,omitempty"`
+	// How much was read from the hypervisor. It is less than the disks' size if only the changes were read.
+	ReadBytes int64 `json:"read_bytes,omitempty"`
+	// The result of checking the tracked changes against a full read: matched, differed, skipped or doubted.
+	Comparison string `json:"comparison,omitempty"`
+	// When all its data was last read back without an error.
+	VerifiedAt string `json:"verified_at,omitempty"`
+	// The ID of the volume, if it is the backup of one.
+	VolumeID string `json:"volume_id,omitempty"`
+	// The ID of the share, if it is the backup of one.
+	ShareID string `json:"share_id,omitempty"`
+	// True if it was imported and no operator has adopted it.
+	ReadOnly bool `json:"read_only,omitempty"`
+}
+
+// CreateBackup is the request to create a backup.
+type CreateBackup struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The VM to back up, with its attached volumes.
+	VM string `json:"vm,omitempty"`
+	// The name or ID of a volume to back up instead.
+	Volume string `json:"volume,omitempty"`
+	// A share to back up instead.
+	Share string `json:"share,omitempty"`
+	// The backup target. Defaults to the cloud's default target.
+	Target string `json:"target,omitempty"`
+	// Check the tracked changes against a full read, and read the backup back before it counts as usable.
+	Verify bool `json:"verify,omitempty"`
+	// Nobody can delete it before this date or time, or shorten the lock.
+	LockedUntil string `json:"locked_until,omitempty"`
+}
+
+// UpdateBackup is the request to update a backup. Each field that is not nil replaces the stored one.
+type UpdateBackup struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// Nobody can delete it before this date or time, or shorten the lock.
+	LockedUntil *string `json:"locked_until,omitempty"`
+}
+
+// BackupSchedule is a backup schedule. A backup schedule backs up VMs, shares or a volume at fixed times, and deletes the backups that its retention does not keep.
+type BackupSchedule struct {
+	hcp.ResourceView
+	// The VM to back up, with its attached volumes.
+	VM string `json:"vm,omitempty"`
+	// The name or ID of a volume to back up instead.
+	Volume string `json:"volume,omitempty"`
+	// A share to back up instead.
+	Share string `json:"share,omitempty"`
+	// Back up every VM that has all these labels instead.
+	Selector map[string]string `json:"selector,omitempty"`
+	// Apply the selector to shares instead of VMs.
+	SelectShares bool `json:"select_shares,omitempty"`
+	// The backup target. Defaults to the cloud's default target.
+	Target string `json:"target,omitempty"`
+	// Read each backup back before it counts as usable.
+	Verify bool `json:"verify,omitempty"`
+	// Verify the backups again after this many days.
+	VerifyDays int64 `json:"verify_days,omitempty"`
+	// Lock each new backup for this many days.
+	LockDays int64 `json:"lock_days,omitempty"`
+	// The minute, hour, day of the month, month and day of the week, at most hourly. Defaults to 02:00 every day.
+	Cron string `json:"cron,omitempty"`
+	// The IANA time zone of cron and of the retention's days. Defaults to UTC.
+	TimeZone string `json:"time_zone,omitempty"`
+	// How many of the newest backups to keep. Defaults to 7.
+	KeepLast int64 `json:"keep_last,omitempty"`
+	// For how many days with backups to also keep the last one.
+	KeepDaily int64 `json:"keep_daily,omitempty"`
+	// For how many weeks with backups to also keep the last one.
+	KeepWeekly int64 `json:"keep_weekly,omitempty"`
+	// For how many months with backups to also keep the last one.
+	KeepMonthly int64 `json:"keep_monthly,omitempty"`
+	// Neither create nor delete backups.
+	Paused bool `json:"paused,omitempty"`
+	// The ID of the volume that it backs up, which may have been renamed since.
+	VolumeID string `json:"volume_id,omitempty"`
+	// When the next backup is due.
+	NextRun string `json:"next_run,omitempty"`
+	// The ID of the newest backup that it created.
+	LastBackup string `json:"last_backup,omitempty"`
+	// What went wrong in the last run, or why the next cannot start.
+	LastError string `json:"last_error,omitempty"`
+}
+
+// CreateBackupSchedule is the request to create a backup schedule.
+type CreateBackupSchedule struct {
+	Name        string            `json:"name"`
+	Description string            `json:"description,omitempty"`
+	Labels      map[string]string `json:"labels,omitempty"`
+	// The VM to back up, with its attached volumes.
+	VM string `json:"vm,omitempty"`
+	// The name or ID of a volume to back up instead.
+	Volume string `json:"volume,omitempty"`
+	// A share to back up instead.
+	Share string `json:"share,omitempty"`
+	// Back up every VM that has all these labels instead.
+	Selector map[string]string `json:"selector,omitempty"`
+	// Apply the selector to shares instead of VMs.
+	SelectShares bool `json:"select_shares,omitempty"`
+	// The backup target. Defaults to the cloud's default target.
+	Target string `json:"target,omitempty"`
+	// Read each backup back before it counts as usable.
+	Verify bool `json:"verify,omitempty"`
+	// Verify the backups again after this many days.
+	VerifyDays int64 `json:"verify_days,omitempty"`
+	// Lock each new backup for this many days.
+	LockDays int64 `json:"lock_days,omitempty"`
+	// The minute, hour, day of the month, month and day of the week, at most hourly. Defaults to 02:00 every day.
+	Cron string `json:"cron,omitempty"`
+	// The IANA time zone of cron and of the retention's days. Defaults to UTC.
+	TimeZone string `json:"time_zone,omitempty"`
+	// How many of the newest backups to keep. Defaults to 7.
+	KeepLast int64 `json:"keep_last,omitempty"`
+	// For how many days with backups to also keep the last one.
+	KeepDaily int64 `json:"keep_daily,omitempty"`
+	// For how many weeks with backups to also keep the last one.
+	KeepWeekly int64 `json:"keep_weekly,omitempty"`
+	// For how many months with backups to also keep the last one.
+	KeepMonthly int64 `json:"keep_monthly,omitempty"`
+	// Neither create nor delete backups.
+	Paused bool `json:"paused,omitempty"`
+}
+
+// UpdateBackupSchedule is the request to update a backup schedule. Each field that is not nil replaces the stored one.
+type UpdateBackupSchedule struct {
+	Name        *string            `json:"name,omitempty"`
+	Description *string            `json:"description,omitempty"`
+	Labels      *map[string]string `json:"labels,omitempty"`
+	// The VM to back up, with its attached volumes.
+	VM *string `json:"vm,omitempty"`
+	// The name or ID of a volume to back up instead.
+	Volume *string `json:"volume,omitempty"`
+	// A share to back up instead.
+	Share *string `json:"share,omitempty"`
+	// Back up every VM that has all these labels instead.
+	Selector *map[string]string `json:"selector,omitempty"`
+	// Apply the selector to shares instead of VMs.
+	SelectShares *bool `json:"select_shares,omitempty"`
+	// The backup target. Defaults to the cloud's default target.
+	Target *string `json:"target,omitempty"`
+	// Read each backup back before it counts as usable.
+	Verify *bool `json:"verify,omitempty"`
+	// Verify the backups again after this many days.
+	VerifyDays *int64 `json:"verify_days,omitempty"`
+	// Lock each new backup for this many days.
+	LockDays *int64 `json:"lock_days,omitempty"`
+	// The minute, hour, day of the month, month and day of the week, at most hourly. Defaults to 02:00 every day.
+	Cron *string `json:"cron,omitempty"`
+	// The IANA time zone of cron and of the retention's days. Defaults to UTC.
+	TimeZone *string `json:"time_zone,omitempty"`
+	// How many of the newest backups to keep. Defaults to 7.
+	KeepLast *int64 `json:"keep_last,omitempty"`
+	// For how many days with backups to also keep the last one.
+	KeepDaily *int64 `json:"keep_daily,omitempty"`
+	// For how many weeks with backups to also keep the last one.
+	KeepWeekly *int64 `json:"keep_weekly,omitempty"`
+	// For how many months with backups to also keep the last one.
+	KeepMonthly *int64 `json:"keep_monthly,omitempty"`
+	// Neither create nor delete backups.
+	Paused *bool `json:"paused,omitempty"`
 }
 
 // Queue is a queue. A queue keeps messages until a consumer has acknowledged them.

@@ -24,16 +24,16 @@ func Types() []Type {
 			Kinds:      []string{"bucket", "storage-key"},
 		},
 		{
-			Service:    "backup",
-			Feature:    "the backup service",
-			AllowsMany: true,
-			Kinds:      []string{"backup", "backup-schedule"},
-		},
-		{
 			Service:    "file-storage",
 			Feature:    "file storage",
 			AllowsMany: false,
 			Kinds:      []string{"share", "share-snapshot"},
+		},
+		{
+			Service:    "backup",
+			Feature:    "the backup service",
+			AllowsMany: true,
+			Kinds:      []string{"backup", "backup-schedule"},
 		},
 	}
 }
