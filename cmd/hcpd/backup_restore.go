@@ -68,6 +68,9 @@ func (b *backups) replaceStore(from located, journal targetJournal, stage backup
 		return m, "", err
 	}
 	_, err = b.unlock(store)
+	if err == nil && from.fetched != "" && (journal.isStale || b.withoutJournal) {
+		err = revocation.Distrust(b.ctx, store)
+	}
 	if err = errors.Join(err, store.Close()); err != nil {
 		return m, "", err
 	}
@@ -121,7 +124,7 @@ func (b *backups) restoreJournal(journal targetJournal) (note string, _ error) {
 		if err := gaps.MergeInto(b.journalDir()); err != nil { // They come first, so that an interruption leaves no trusted copy.
 			return "", err
 		}
-		note += "It may lack later revocations, so HCP withholds all credentials, unless this node's own journal has them.\n"
+		note += "It may lack later revocations, so HCP withholds all credentials.\n"
 	}
 	return note, errors.Join(journal.MergeInto(b.journalDir()), b.handOver(b.journalDir()))
 }

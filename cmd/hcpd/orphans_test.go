@@ -54,7 +54,8 @@ func TestAdoptionBringsBackAProjectWithItsDatabase(t *testing.T) {
 		empty, p := l.contents(), l.newProject()
 		for _, command := range []string{
 			"vpc create prod --cidr 10.0.0.0/16", "subnet create db --vpc prod --cidr 10.0.1.0/24 --zone local",
-			"security-group create web --vpc prod", "security-group-rule create ssh --security-group web --protocol tcp --ports 22 --cidr 10.0.0.0/8",
+			"security-group create web --vpc prod",
+			"security-group-rule create ssh --security-group web --protocol tcp --ports 22 --cidr 10.0.0.0/8",
 			"database create orders --engine postgres --subnet db --flavor small --storage-gib 2 --members 1",
 			"vm create app --network db --security-group web" + smallVM, "floating-ip create www --vm app",
 			"key create disks", "volume create data --size-gib 1 --key disks", "volume attach app data",

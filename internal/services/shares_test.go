@@ -11,6 +11,7 @@ import (
 	"github.com/lotuscloud/hcp/internal/clock"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
 	"github.com/lotuscloud/hcp/internal/engine/kindtest"
+	"github.com/lotuscloud/hcp/internal/engine/orphan"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/ident"
 	"github.com/lotuscloud/hcp/internal/providers/backend"
@@ -154,7 +155,8 @@ func TestOrphanedSharesAndSnapshotsAreAdopted(t *testing.T) {
 	w.run("immutable", "share update orders", body{"adopt": foreign})
 	w.run("", "share update orders", body{"adopt": ""})
 	w.run("not_an_orphan", "share create twin", body{"subnet": "db", "size_gib": 5, "adopt": own})
-	if left, err := shares.Orphans(t.Context(), w.Store, provider); !slices.Equal(left, []shares.Orphan{{ID: foreign, Project: "prj_other"}}) {
+	want := []orphan.Object{{ID: foreign, Kind: shares.KindShare, Project: "prj_other"}}
+	if left, err := shares.Orphans(t.Context(), w.Store, provider); !slices.Equal(left, want) {
 		t.Errorf("the orphans are %v: %v", left, err)
 	}
 	err = w.files.Guard(t.Context(), resource.Request{Verb: resource.Delete, Force: true}, w.owner(), w.owner())
@@ -225,7 +227,7 @@ func TestOrphanedSharesAreReportedIfTheSurveyRunsOutOfTime(t *testing.T) {
 		calls = 0
 		w.must(shares.Synced().Survey(t.Context(), slow, provider))
 		found, err := shares.Orphans(t.Context(), w.Store, provider)
-		unknown := slices.DeleteFunc(slices.Clone(found), func(o shares.Orphan) bool { return o.Project != "" })
+		unknown := slices.DeleteFunc(slices.Clone(found), func(o orphan.Object) bool { return o.Project != "" })
 		if len(found) != 5 || len(unknown) != wantUnknown {
 			t.Fatalf("want 5 orphans, %d of them without a project, in %v: %v", wantUnknown, found, err)
 		}

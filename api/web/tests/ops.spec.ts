@@ -1,5 +1,5 @@
 import { api, expect, hcpctl, signIn, signInByLink, test, url } from "./support";
-import { choose, copiedCommand, open, row, submit } from "./support/console";
+import { choose, copiedCommand, open, row, submit, submitButton } from "./support/console";
 
 const ops = { ops: true };
 
@@ -126,4 +126,23 @@ test("an operator backs up HCP, and sees that its key was not exported", async (
   expect(await copiedCommand(page)).toEqual(["system", "backup", "create"]);
   await submit(page);
   await expect(page.getByRole("row").filter({ hasText: "Not exported" }).first()).toContainText("Available");
+});
+
+test("an operator adopts an orphan into a project", async ({ page }) => {
+  // A marker that is newer than all VMs would put HCP into observe mode.
+  await hcpctl("vm create newest --image tiny --flavor tiny");
+  const { installation } = await api<{ installation: string }>("GET", "/v1/ops/system");
+  const marker = "vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071";
+  await hcpctl(`sim oob create --name stray --marker ${marker} --installation ${installation}`);
+  await page.goto(url("/ui/ops/orphans"));
+  await expect(row(page, "stray")).toContainText("Its project is unknown");
+  const form = await choose(page, "stray", "Adopt");
+  await form.getByLabel("Project").selectOption("demo");
+  await expect(form).toContainText("HCP adopts 1 orphan: vm stray");
+  expect(await copiedCommand(page)).toEqual(["system", "adopt", marker, "--project", "demo"]);
+  await submitButton(page).click();
+  await expect(row(page, "stray")).toBeHidden();
+  await hcpctl("vm wait stray");
+  await hcpctl("vm update stray --no-protect");
+  await hcpctl("vm delete stray newest --yes");
 });

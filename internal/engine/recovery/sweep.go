@@ -155,7 +155,8 @@ func (l *Log) importAll(ctx context.Context, x index, ahead map[string]head, dir
 	return err
 }
 
-func (l *Log) importBatch(ctx context.Context, entries []entry, journal revocation.Narrower, dirty map[string]bool) (imported int, _ error) {
+func (l *Log) importBatch(ctx context.Context, entries []entry, journal revocation.Narrower, dirty map[string]bool,
+) (imported int, _ error) {
 	ids := make([]string, len(entries))
 	for i, e := range entries {
 		ids[i] = e.ID

@@ -217,9 +217,16 @@ func (j *Journal) settle(ctx context.Context, h *head, d difference, pending *re
 
 func (j *Journal) coverageOf(ctx context.Context, h head, d difference, r restore) (selfservice.Coverage, error) {
 	installation, _, err := persistence.ReadInstallation(ctx, j.Store)
+	if err != nil {
+		return r.previous, err
+	}
+	_, isDistrusted, err := readRecord(ctx, j.Store, recordDistrust, string(r.freeze.ID))
 	coverage := r.previous
 	coverage.Freeze, coverage.Generation = r.freeze.ID, r.generation
 	coverage.Reason = r.whyUncovered(h, d, installation, j.hasStarted)
+	if coverage.Reason == "" && isDistrusted {
+		coverage.Reason = "the revocation journal on the target may lack its end"
+	}
 	coverage.IsCovered = coverage.Reason == ""
 	if coverage.IsCovered {
 		last := d.entries[len(d.entries)-1]

@@ -46,6 +46,9 @@ func copyShare(ctx context.Context, o *Backup) error {
 			return err
 		}
 		if b.Files.Dir == "" {
+			if err := describeAgain(ctx, o); err != nil {
+				return err
+			}
 			if b.Files.Dir, err = source.Snapshot(ctx); err != nil {
 				return err
 			}
@@ -55,7 +58,17 @@ func copyShare(ctx context.Context, o *Backup) error {
 			return err
 		}
 	}
-	return shares.RemoveBackupSnapshot(ctx, o.Job, b.Disks[0].Share, o.ID)
+	// The copy is whole even if the file storage has just failed. HCP looks for left-over snapshots every hour.
+	_ = shares.RemoveBackupSnapshot(ctx, o.Job, b.Disks[0].Share, o.ID)
+	return nil
+}
+
+// describeAgain notes the access rules that the share has got since the request, which a retry may follow much later.
+func describeAgain(ctx context.Context, o *Backup) error {
+	b := &o.Status.Private
+	s, err := kind.Get[shares.Spec, shares.Status](ctx, o.Job.Store, b.Project, shares.KindShare, b.Disks[0].Share)
+	b.Files.IsOpen = b.Files.IsOpen && err == nil && len(s.Spec.AccessRules) == 0
+	return err
 }
 
 // savedFiles is the result of the task that stores them.

@@ -104,12 +104,8 @@ type restore struct {
 
 // run starts with a new volume.
 func (r restore) run(ctx context.Context, progress func(percent int)) (string, error) {
-	st, err := persistence.ResourcesOf(r.store).LoadResource(ctx, r.share)
-	if err != nil {
+	if err := r.checkTurn(ctx); err != nil {
 		return "", err
-	}
-	if st.Turn != r.turn { // It has waited for its slot, and another node has taken the job over meanwhile.
-		return "", hcp.Errorf(hcp.CodeUnavailable, "restore_superseded", "another attempt has taken over the restore")
 	}
 	if isDone, err := removeUnlessFilled(ctx, r.storage, r.share); err != nil || isDone {
 		return "", err
@@ -117,15 +113,27 @@ func (r restore) run(ctx context.Context, progress func(percent int)) (string, e
 	if err := r.storage.Create(ctx, r.share, "", r.limitBytes); err != nil {
 		return "", err
 	}
-	err = backuptarget.Reader(r.repository, r.from.Disks[0])(ctx, func(archive drivers.DiskLayer) error {
+	err := backuptarget.Reader(r.repository, r.from.Disks[0])(ctx, func(archive drivers.DiskLayer) error {
 		return r.storage.WriteFiles(ctx, r.share, func(visit filestore.Visit) error {
 			return filetar.Read(archive.Content, r.limitBytes, withProgress(visit, r.from.Files.Bytes, progress))
 		})
 	})
+	if err == nil {
+		err = r.checkTurn(ctx)
+	}
 	if err != nil {
 		return "", err
 	}
 	return "", r.storage.Create(ctx, r.share, r.project, r.limitBytes)
+}
+
+// checkTurn fails if another node has taken the job over, while this attempt waited for its slot or copied the files.
+func (r restore) checkTurn(ctx context.Context) error {
+	st, err := persistence.ResourcesOf(r.store).LoadResource(ctx, r.share)
+	if err == nil && st.Turn != r.turn {
+		return hcp.Errorf(hcp.CodeUnavailable, "restore_superseded", "another attempt has taken over the restore")
+	}
+	return err
 }
 
 // removeUnlessFilled relies on the volume getting its owner last. One that has it may be in use, whatever a restored store says.

@@ -81,7 +81,12 @@ function operations(workspace: Workspace, orphan: Orphan): Operation[] {
   const { api, can } = workspace;
   const fields: Field[] = [{ name: "name", type: "string", doc: "A new name, if its own is taken" }];
   if (!orphan.has_record) {
-    fields.unshift({ name: "project", type: "string", required: !orphan.project, choices: { path: `${api}/projects` } });
+    fields.unshift({
+      name: "project",
+      type: "string",
+      required: !orphan.project,
+      choices: { path: `${api}/projects` },
+    });
     fields.push({ name: "zone", type: "string", advanced: true, choices: { path: `${api}/zones` } });
   }
   const { project } = orphan;
@@ -97,7 +102,11 @@ function operations(workspace: Workspace, orphan: Orphan): Operation[] {
       confirmName: nameOf(orphan),
       about: <p>HCP discards its record and those of its parts. The record of a key or a secret is its only copy.</p>,
       fields: [reasonField],
-      call: (values) => ({ method: "POST", path: `${api}/system/orphans/forget`, body: { ids: [orphan.id], ...values } }),
+      call: (values) => ({
+        method: "POST",
+        path: `${api}/system/orphans/forget`,
+        body: { ids: [orphan.id], ...values },
+      }),
       command: (values) => ["system", "forget", orphan.id, ...flags([reasonField], values)],
     },
   ];

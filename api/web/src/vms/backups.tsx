@@ -21,10 +21,10 @@ export function backupOperations(workspace: Workspace, kindName: string, resourc
 }
 
 /** Returns the noun and the ID of a backup's source, and the action that reads it. */
-function sourceOf(backup: Schemas["Backup"]) {
-  if (backup.share_id) return ["share", backup.share_id, "share.read"] as const;
-  if (backup.volume) return ["volume", backup.volume, "vm.list_volumes"] as const;
-  return ["VM", backup.vm, "vm.get"] as const;
+function sourceOf(backup: Schemas["Backup"]): [noun: string, id: string | undefined, action: string] {
+  if (backup.share_id) return ["share", backup.share_id, "share.read"];
+  if (backup.volume) return ["volume", backup.volume, "vm.list_volumes"];
+  return ["VM", backup.vm, "vm.get"];
 }
 
 /** Warns before the deletion of a backup whose source has been deleted. */

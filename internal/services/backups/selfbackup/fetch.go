@@ -159,8 +159,12 @@ type Journal struct {
 	CurrentAt time.Time
 }
 
-// journalSlack allows for the time between two confirmations, and for an operator who knows the time of a failure only roughly.
-const journalSlack = 5 * confirmEvery
+const (
+	// journalSlack allows for the time between two confirmations. A longer pause means that one has failed.
+	journalSlack = confirmEvery + 30*time.Second
+	// failureSlack allows for an operator who gives the time of a failure too early.
+	failureSlack = 5 * time.Minute
+)
 
 // IsStale reports whether the journal may lack revocations, given when HCP last ran. That time is zero if the operator has not
 // given it, which is enough only for a journal that was confirmed just now.
@@ -175,7 +179,7 @@ func (j Journal) IsStale(failedAt, now time.Time) (bool, error) {
 			WithHint("add --failed-at with the time when the last hcpd stopped, from your monitoring, or else --failed-at unknown")
 	case failedAt.IsZero():
 		return false, nil
-	case j.CurrentAt.Sub(failedAt) > journalSlack:
+	case j.CurrentAt.Sub(failedAt) > failureSlack:
 		return false, hcp.Errorf(hcp.CodeConflict, "failure_time_wrong", "hcpd was still running at %s, which is after --failed-at", confirmed).
 			WithHint("check the time and its zone, and that no hcpd is still running; or use --failed-at unknown")
 	}

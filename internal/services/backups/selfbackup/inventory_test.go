@@ -216,6 +216,7 @@ func TestAJournalIsTrustedOnlyUpToTheFailure(t *testing.T) {
 		"the clock is behind": {time.Time{}, noon.Add(-day), "failure_time_needed"},
 		"up to the failure":   {noon.Add(time.Minute), noon.Add(day), "false"},
 		"the target was down": {noon.Add(time.Hour), noon.Add(day), "true"},
+		"two missed":          {noon.Add(3 * time.Minute), noon.Add(day), "true"},
 		"HCP ran later":       {noon.Add(-time.Hour), noon.Add(day), "failure_time_wrong"},
 	} {
 		isStale, err := j.IsStale(c.failedAt, c.now)

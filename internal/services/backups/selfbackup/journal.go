@@ -8,11 +8,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/lotuscloud/hcp/internal/engine/revocation"
 	"github.com/lotuscloud/hcp/internal/services/backups/backuptarget"
 )
 
@@ -44,8 +46,15 @@ type mirror struct {
 	fault atomic.Pointer[string]
 }
 
-// MirrorJournal copies the growth of the node's journal to the target that has the last copy.
-func (k *Keeper) MirrorJournal(ctx context.Context) error { return k.runMirror(ctx, &k.journal) }
+// MirrorJournal copies the growth of the node's journal to the target that has the last copy. A node that cannot write
+// its journal does nothing, because it would confirm a copy that lacks revocations.
+func (k *Keeper) MirrorJournal(ctx context.Context) error {
+	faults, err := revocation.ReadFaults(ctx, k.Store)
+	if err != nil || slices.ContainsFunc(faults, func(f revocation.Fault) bool { return f.Node == k.Config.Node }) {
+		return err
+	}
+	return k.runMirror(ctx, &k.journal)
+}
 
 func (k *Keeper) runMirror(ctx context.Context, m *mirror) error {
 	stored, _, err := readState(ctx, k.Store)

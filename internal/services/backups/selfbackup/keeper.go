@@ -164,6 +164,9 @@ func (k *Keeper) mayWork(s situation) bool {
 // BackUp creates a local backup if one is due, and applies the retention.
 func (k *Keeper) BackUp(ctx context.Context) error {
 	s, err := k.look(ctx)
+	if s.isObserving { // The store was restored, so a backup that it lacks must be held.
+		k.unrecorded = nil
+	}
 	if err != nil || !k.mayWork(s) {
 		return err
 	}

@@ -65,15 +65,22 @@ func headerOf(e filestore.Entry) *tar.Header {
 	return h
 }
 
+// trailerSize is that of the two empty blocks that end a tar file.
+const trailerSize = 1024
+
 // Read visits the entries of a tar file, and reads r to its end. Whoever has a repository's key can have written that file,
 // so it stops at an entry that could leave the share or exceed maxBytes. It returns the errors of visit, and an *hcp.Error of r,
 // unchanged.
 func Read(r io.Reader, maxBytes int64, visit filestore.Visit) error {
 	var c checker
-	in := tar.NewReader(r)
+	counted := &io.LimitedReader{R: r, N: math.MaxInt64}
+	in := tar.NewReader(counted)
 	for {
+		before := counted.N
 		h, err := in.Next()
-		if errors.Is(err, io.EOF) && len(c.open) > 0 {
+		if errors.Is(err, io.EOF) && before-counted.N < trailerSize { // The file breaks off between two entries.
+			return invalid(io.ErrUnexpectedEOF)
+		} else if errors.Is(err, io.EOF) && len(c.open) > 0 {
 			_, err = io.Copy(io.Discard, r)
 			return err
 		} else if err != nil {
