@@ -44,7 +44,7 @@ func sections() []section {
 		{"containers", containerCosts, false},
 		{"regions", regionCosts, false}, {"alarms", alarmCosts, false}, {"health", healthCosts, false},
 		{"costs", costReports, false},
-		{"kafka", deadBrokerCosts, false}, {"selfbackup", selfBackupCosts, false},
+		{"kafka", deadBrokerCosts, false},
 		{"keyvault", encryptionCosts, false}, {"queues", queueCosts, false}, {"patroni", patroniFailovers, false},
 		{comparison, compareWithBase, true}, {"million", million, true}}
 }

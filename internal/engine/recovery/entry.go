@@ -48,10 +48,11 @@ type payload struct {
 	Secrets map[string][]byte `json:"secrets,omitempty"`
 }
 
+const recordLineage persistence.RecordKind = "recovery_lineage"
+
 const (
-	recordLineage persistence.RecordKind = "recovery_lineage"
-	lineageID                            = "recovery-lineage"
-	maxAncestors                         = 1000
+	lineageID    = "recovery-lineage"
+	maxAncestors = 1000
 )
 
 // lineage says which events a store has. An epoch is a run of the store without a restore, within which the positions of

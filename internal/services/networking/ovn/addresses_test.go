@@ -15,7 +15,7 @@ func TestTheAddressesOfPortsAndFloatingIPsAreListed(t *testing.T) {
 			want = append(want, network.AddressUse{Owner: "vm_t", Subnet: port.Subnet, Address: ip})
 		}
 	}
-	got, err := c.provider.Addresses(t.Context())
+	got, err := c.Addresses(t.Context())
 	for _, use := range want {
 		if !slices.Contains(got, use) {
 			t.Errorf("%v lacks %v: %v", got, use, err)
