@@ -68,6 +68,8 @@ func (w *world) validBody(r api.Route) any {
 		"ops.backups.release":       `{"project":"demo"}`,
 		"ops.buckets.adopt":         `{"bucket_name":"logs-01a2bb074f0b78dc847c8134600f7245","project":"demo"}`,
 		"ops.clusters.adopt_volume": `{"volume":"` + orphanVolume + `","project":"demo","name":"found","zone":"local"}`,
+		"ops.system.adopt":          `{"all":true}`,
+		"ops.system.forget":         `{"ids":["` + lostProject + `"],"reason":"nobody needs it"}`,
 		"ops.system.apply_withheld": `{"all":true,"reason":"the provider was reinstalled"}`,
 	}
 	if r.ID == "vms.compare" {

@@ -270,6 +270,9 @@ func (w *world) prepare(r api.Route) {
 	case "ops.role_bindings.get":
 		w.prepared = map[string]string{r.ID: w.bind("shown", auth.ProjectViewer, "", w.project.ID).ID}
 		return
+	case "ops.system.forget":
+		w.loseProject()
+		return
 	case "ops.system.delete_backup":
 		w.holdSystemBackup()
 		return

@@ -124,14 +124,14 @@ func (s *sampleServer) find(method, path string) (best *command.APIOperation) {
 
 // absent are fields that tell of trouble, of more to come, or of an earlier version.
 var absent = []string{"next_page_token", "error", "failure", "denied", "unreached", "unchecked", "uncompared", "drift", "blockers", "move",
-	"missing_on",
+	"missing_on", "has_more", "obstacle",
 	"version_ref"}
 
 // endings are words that let a command end well.
 var endings = []string{"succeeded", "ready", "copied", "present", "active", "running", "ok", "healthy", "tenant"}
 
 func (s *sampleServer) value(field string, schema *command.APISchema, depth int) any {
-	if field == "conflicts" { // A join that succeeds has none.
+	if field == "conflicts" || field == "refused" && schema.Items != nil { // A join or an adoption that succeeds has none.
 		return []any{}
 	}
 	schema = s.doc.Resolve(schema)

@@ -249,7 +249,8 @@ func TestARestoredStoreDeletesNoProtectedVolume(t *testing.T) {
 func (s shell) leaveObserveMode() {
 	s.t.Helper()
 	failed, out, errOut := s.run("ops system resume --reason compared --yes")
-	if failed || strings.Contains(strings.Replace(errOut, "Warning: self-service access is now disabled", "", 1), "Warning:") {
+	expected := strings.NewReplacer("Warning: self-service access is now disabled", "", "Warning: newer resources have not been adopted", "")
+	if failed || strings.Contains(expected.Replace(errOut), "Warning:") {
 		s.t.Errorf("the resume failed %v:\n%s%s", failed, out, errOut)
 	}
 }

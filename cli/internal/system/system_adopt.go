@@ -42,11 +42,13 @@ func systemAdopt(a *command.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if in.IDs = ids; a.Given("project") { // The project of a context chooses nothing.
-			in.Project = a.Known.Project
-		}
-		if in.All == (len(ids) > 0 || in.Project != "") {
+		hasProject := a.Given("project") // The project of a context chooses nothing.
+		if in.All == (len(ids) > 0) && (in.All || !hasProject) {
 			return failure.Usage("invalid_selection", "specify either the IDs of orphans, --project or --all")
+		}
+		in.IDs = ids
+		if hasProject {
+			in.Project, in.All = a.Known.Project, false
 		}
 		const consequence = "Their projects can use and delete them again. --dry-run lists them, with their parts and what they need."
 		if err := a.Confirm(*yes, "system adopt", ids, "orphans", consequence); err != nil {

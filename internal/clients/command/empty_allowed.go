@@ -95,7 +95,8 @@ var projectlessVerbs = map[string][]string{
 	"role":         {"delete", "set"},
 	"role-binding": {"delete"},
 	"system": {
-		"apply-withheld", "backup create", "backup delete", "freeze", "resume", "rotate-data-keys", "rotate-key", "self-service", "unfreeze",
+		"apply-withheld", "backup create", "backup delete", "forget", "freeze", "resume", "rotate-data-keys", "rotate-key",
+		"self-service", "unfreeze",
 	},
 	"user": {"update"},
 	"zone": {"create", "delete", "update"},
