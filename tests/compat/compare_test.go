@@ -75,6 +75,10 @@ func differences(path string, want, got any) (found []string) {
 			}
 			list = slices.DeleteFunc(slices.Clone(list), func(item any) bool { return !recorded[identity(item)] })
 		}
+		if strings.HasSuffix(path, ".lines") { // The lines of a quota are named, and have no documented order.
+			byIdentity := func(a, b any) int { return cmp.Compare(identity(a), identity(b)) }
+			want, list = slices.SortedFunc(slices.Values(want), byIdentity), slices.SortedFunc(slices.Values(list), byIdentity)
+		}
 		if ok && len(list) != len(want) {
 			return []string{fmt.Sprintf("%s: recorded %d items, got %d", path, len(want), len(list))}
 		}

@@ -101,7 +101,8 @@ func (s *site) open(r recording) {
 func (s *site) confirmAccess() {
 	var ids []string
 	for _, item := range items(s.call("GET /v1/ops/system/withheld", "")) {
-		if slices.Contains([]string{"role-binding", "access-key", "event-consumer"}, text(item, "kind")) {
+		kinds := []string{"role-binding", "access-key", "event-consumer", "ssh-key", "subscription", "operator-subscription"}
+		if slices.Contains(kinds, text(item, "kind")) {
 			ids = append(ids, fmt.Sprintf("%q", text(item, "id")))
 		}
 	}

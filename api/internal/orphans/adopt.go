@@ -238,6 +238,9 @@ func (a *adoption) adoptObject(o orphan.Orphan) (_ hcp.JobID, err error) {
 			return "", err
 		}
 	}
+	if hcp.IsID(hcp.KindVolume, o.ID) {
+		a.awaitJobs() // The VM that has it takes no volume until its own adoption has ended.
+	}
 	answer, err := a.c.Delegate(a.sources[o.Found].Adopt(*o.Found, as))
 	var accepted struct {
 		Job hcp.JobID `json:"job_id"`
@@ -246,6 +249,19 @@ func (a *adoption) adoptObject(o orphan.Orphan) (_ hcp.JobID, err error) {
 		err = json.Unmarshal(answer.Raw, &accepted)
 	}
 	return accepted.Job, err
+}
+
+// awaitJobs waits for the adoptions that this request has begun, for as long as it has time.
+func (a *adoption) awaitJobs() {
+	const pause = 100 * time.Millisecond
+	for _, adopted := range a.out.Adopted {
+		for adopted.Job != "" && !a.isAtLimit() {
+			job, err := a.s.Store.GetJob(a.c.Ctx, "", adopted.Job)
+			if err != nil || job.State.Final() || !a.s.Pause(a.c.Ctx, pause) {
+				break
+			}
+		}
+	}
 }
 
 func (a *adoption) zoneOf(cluster hcp.ClusterID) (string, error) {

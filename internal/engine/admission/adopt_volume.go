@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/lotuscloud/hcp/domain/hcp"
 	"github.com/lotuscloud/hcp/internal/engine/journal"
 	"github.com/lotuscloud/hcp/internal/engine/kind"
+	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
@@ -120,4 +122,23 @@ func (s *Service) storeAdopted(ctx context.Context, a *Attempt, f volumes.Found,
 		err = hcp.Errorf(hcp.CodeConflict, "already_managed", "the store already has a record with the volume's ID")
 	}
 	return stored, err
+}
+
+// takeLocation moves the location of a volume from the attached records into its row.
+func takeLocation(r *resource.Resource, lost recovery.Lost) (_ recovery.Lost, err error) {
+	i := slices.IndexFunc(lost.Attached, func(a persistence.Record) bool { return a.Kind == persistence.RecordVolumeLocation })
+	if i >= 0 {
+		*r, err = volumes.WithLocation(*r, lost.Attached[i])
+		lost.Attached = slices.Delete(slices.Clone(lost.Attached), i, i+1)
+	}
+	return lost, err
+}
+
+// isVolumeFree reports whether the store has an independent volume, and no VM that has borrowed it.
+func (s *Service) isVolumeFree(ctx context.Context, project hcp.ProjectID, id hcp.VolumeID) (bool, error) {
+	found, err := volumes.Find(ctx, s.Store, project, string(id))
+	if hcp.IsCode(err, hcp.CodeNotFound) {
+		return false, nil
+	}
+	return err == nil && found.Resource != nil && found.VM == nil, err
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/lotuscloud/hcp/internal/engine/recovery"
 	"github.com/lotuscloud/hcp/internal/engine/resource"
 	"github.com/lotuscloud/hcp/internal/engine/selfservice"
-	"github.com/lotuscloud/hcp/internal/services/volumes"
 	"github.com/lotuscloud/hcp/persistence"
 )
 
@@ -120,16 +119,6 @@ func (s *Service) reinstateResource(ctx context.Context, a *Attempt, o orphan.Or
 	return err
 }
 
-// takeLocation moves the location of a volume from the attached records into its row.
-func takeLocation(r *resource.Resource, lost recovery.Lost) (_ recovery.Lost, err error) {
-	i := slices.IndexFunc(lost.Attached, func(a persistence.Record) bool { return a.Kind == persistence.RecordVolumeLocation })
-	if i >= 0 {
-		*r, err = volumes.WithLocation(*r, lost.Attached[i])
-		lost.Attached = slices.Delete(slices.Clone(lost.Attached), i, i+1)
-	}
-	return lost, err
-}
-
 // withoutJob returns a resource whose unfinished job was lost as if that had been stopped by the restore. Its create may
 // have finished, so it counts as created, and its owner can reach the data.
 func withoutJob(k kind.Kind, r resource.Resource, job hcp.JobID) resource.Resource {
@@ -174,7 +163,7 @@ func (s *Service) reinstateVM(ctx context.Context, a *Attempt, o orphan.Orphan, 
 			continue
 		}
 		if _, err := s.Store.GetRecord(ctx, recovery.RecordLost, string(v.ID)); err == nil && !isComing(string(v.ID)) {
-			return missing(persistence.Reference{Kind: volumes.KindVolume, ID: string(v.ID)})
+			return missing(persistence.Reference{Kind: persistence.RecordResource, ID: string(v.ID)})
 		}
 		isFree, err := s.isVolumeFree(ctx, vm.Project, v.ID)
 		if err != nil {
@@ -218,13 +207,4 @@ func (s *Service) commitRecords(ctx context.Context, fill func(*persistence.Comm
 			return err
 		}
 	}
-}
-
-// isVolumeFree reports whether the store has an independent volume, and no VM that has borrowed it.
-func (s *Service) isVolumeFree(ctx context.Context, project hcp.ProjectID, id hcp.VolumeID) (bool, error) {
-	found, err := volumes.Find(ctx, s.Store, project, string(id))
-	if hcp.IsCode(err, hcp.CodeNotFound) {
-		return false, nil
-	}
-	return err == nil && found.Resource != nil && found.VM == nil, err
 }
