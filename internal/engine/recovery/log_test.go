@@ -307,14 +307,14 @@ func TestAnAddressPassesFromARestoredRowToItsLostSuccessor(t *testing.T) {
 func TestAVMComesBackWithItsUserData(t *testing.T) {
 	w := newWorld(t)
 	backup := w.backUp()
-	insert := func(name string) hcp.VMID {
+	insert := func(name string, adoption *hcp.Adoption) hcp.VMID {
 		vm := hcp.VM{ID: hcp.VMID(w.ids.New(hcp.KindVM)), Name: name, Project: w.project, Lifecycle: hcp.LifecycleActive}
-		vm.Cluster, vm.Ref = "cluster", &hcp.ProviderRef{ID: "105"}
+		vm.Cluster, vm.Ref, vm.Adoption, vm.CreatedAt = "cluster", &hcp.ProviderRef{ID: "105"}, adoption, w.Clock.Now()
 		vm.UserData, _ = w.sealer.Seal([]byte("#cloud-config"), hcp.UserDataContext(vm.ID))
 		w.commit(persistence.Commit{Actor: persistence.ActorRef{Kind: persistence.ActorVM, ID: string(vm.ID)}, VM: &vm})
 		return vm.ID
 	}
-	id := insert("without an event")
+	id := insert("without an event", nil)
 	w.must(w.Flush(t.Context()))
 	w.sealer = "another"
 	w.restore(backup)
@@ -325,7 +325,7 @@ func TestAVMComesBackWithItsUserData(t *testing.T) {
 	if plain, err := w.sealer.Open(lost[0].VM.UserData, hcp.UserDataContext(id)); string(plain) != "#cloud-config" {
 		t.Errorf("its user data is %q: %v", plain, err)
 	}
-	insert("with the same provider ID")
+	insert("with the same provider ID", &hcp.Adoption{})
 	w.expectLost()
 }
 
