@@ -75,7 +75,7 @@ func differences(path string, want, got any) (found []string) {
 			}
 			list = slices.DeleteFunc(slices.Clone(list), func(item any) bool { return !recorded[identity(item)] })
 		}
-		if strings.HasSuffix(path, ".lines") { // The lines of a quota are named, and have no documented order.
+		if unorderedList.MatchString(path) {
 			byIdentity := func(a, b any) int { return cmp.Compare(identity(a), identity(b)) }
 			want, list = slices.SortedFunc(slices.Values(want), byIdentity), slices.SortedFunc(slices.Values(list), byIdentity)
 		}
@@ -95,6 +95,9 @@ func differences(path string, want, got any) (found []string) {
 	}
 	return []string{fmt.Sprintf("%s: recorded %v, got %v", path, want, got)}
 }
+
+// unorderedList matches the lines of a quota and the lists of a graph. They follow the kinds, whose order is not documented.
+var unorderedList = regexp.MustCompile(`(\.lines|/graph\.(nodes|edges))$`)
 
 func identity(item any) string {
 	return fmt.Sprint(cmp.Or(field(item, "id"), field(item, "name"), field(item, "resource"), item))
