@@ -133,7 +133,7 @@ test("an operator adopts an orphan into a project", async ({ page }) => {
   await hcpctl("vm create newest --image tiny --flavor tiny");
   const { installation } = await api<{ installation: string }>("GET", "/v1/ops/system");
   const marker = "vm_0193a5b2c4d87e0f9a1b2c3d4e5f6071";
-  await hcpctl(`sim oob create --name stray --marker ${marker} --installation ${installation}`);
+  await hcpctl(`sim oob create --name stray --power running --marker ${marker} --installation ${installation}`);
   await page.goto(url("/ui/ops/orphans"));
   await expect(row(page, "stray")).toContainText("Its project is unknown");
   const form = await choose(page, "stray", "Adopt");
